@@ -91,18 +91,16 @@ static void add_field_columns(json_t *columns, const struct field_table *t)
 /* Adds the keys that no field table declares, such as those of `lower_bounds`. */
 static void add_row_columns(json_t *columns, json_t *row, bool adds_nulls)
 {
-    for (void *at = json_object_iter(row); at != NULL; at = json_object_iter_next(row, at)) {
-        const char *key = json_object_iter_key(at);
-        json_t *value = json_object_iter_value(at);
+    JSON_FOR_EACH_KEY(key, row) {
+        json_t *value = json_object_get(row, key);
         if (json_object_get(columns, key) != NULL || (json_is_null(value) && !adds_nulls)) {
             continue;
         }
         if (!json_is_object(value)) {
             add_column(columns, key, NULL);
         }
-        for (void *in = json_object_iter(value); in != NULL;
-             in = json_object_iter_next(value, in)) {
-            add_column(columns, key, json_object_iter_key(in));
+        JSON_FOR_EACH_KEY(member, value) {
+            add_column(columns, key, member);
         }
     }
 }

@@ -75,9 +75,8 @@ static void print_text(const json_t *subscriptions)
     if (json_array_size(subscriptions) == 0) {
         puts("There are no subscriptions. Create one with `barnabas subscription alter-config`.");
     }
-    for (size_t i = 0; i < json_array_size(subscriptions); i++) {
-        const json_t *one = json_array_get(subscriptions, i);
-        const char *name = json_string_value(json_object_get(one, "name"));
+    JSON_FOR_EACH(one, subscriptions) {
+        const char *name = JSON_TEXT(one, "name");
         puts(TEXT_SAFE(name != NULL ? name : ""));
         for (size_t k = 0; k < sizeof SETTINGS / sizeof *SETTINGS; k++) {
             const char *value = json_string_value(

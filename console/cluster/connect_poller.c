@@ -4,6 +4,8 @@
 #include "console/cluster/responses/connect.h"
 #include "console/model/clock.h"
 
+#define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"
+
 enum {
     CONNECT_CALLS = 4,            /* Concurrent requests to one cluster. */
     CONNECT_BACKGROUND_MS = 3000, /* The least time between polls while no view shows connectors. */
@@ -73,9 +75,6 @@ static void parse_source(struct connect_source *s)
 static void on_connect_listing(struct connect_source *s, UNUSED const char *name,
                                const struct rest_response *r)
 {
-    const char *key = NULL;
-    json_t *value = NULL;
-    void *next = NULL;
     s->listed_ms = uv_now(s->poller->loop);
     s->listing_bytes = r->error == ERR_TOO_LARGE ? 2 * CONNECT_MAX_BYTES : r->body_bytes;
     if (r->error != ERR_NONE) {
@@ -90,14 +89,13 @@ static void on_connect_listing(struct connect_source *s, UNUSED const char *name
     if (r->body != NULL || !s->is_loaded || s->error[0] != '\0') {
         parse_source(s);
     }
-    json_object_foreach_safe(s->topics, next, key, value)
-    {
-        if (json_object_get(s->listing.body, key) == NULL) {
-            json_object_del(s->topics, key);
-        }
+    json_auto_t *old_topics = s->topics;
+    s->topics = json_object();
+    JSON_FOR_EACH_KEY(listed, s->listing.body) { /* This drops the deleted connectors. */
+        json_object_set(s->topics, listed, json_object_get(old_topics, listed));
     }
     JSON_FOR_EACH_KEY(plugin, s->listing.types) { /* Each poll repeats the failed requests. */
-        value = json_object_get(s->listing.types, plugin);
+        json_t *value = json_object_get(s->listing.types, plugin);
         json_object_set(s->listing.types, plugin, json_is_object(value) ? value : json_null());
     }
     s->read_ms = s->error[0] == '\0' ? clock_ms() : s->read_ms;
@@ -204,14 +202,12 @@ static bool source_is_idle(const struct connect_source *s)
 
 static void on_connect_response(void *ctx, const struct rest_response *r);
 
-static void send_connect_listing(struct connect_source *s)
+static void send_connect_call(struct connect_source *s, struct connect_call *call, const char *path)
 {
-    s->calls[0] = (struct connect_call){s, on_connect_listing, ""};
-    rest_client_send(s->client,
-                     &(struct rest_request){.path = "/connectors?expand=status&expand=info",
-                                            .done = on_connect_response,
-                                            .ctx = s->calls,
-                                            .known_hash = s->hash});
+    struct rest_request r = {.path = path, .done = on_connect_response, .ctx = call};
+    r.known_hash = call->handle == on_connect_listing ? s->hash : 0;
+    call->source = s;
+    rest_client_send(s->client, &r);
 }
 
 static void on_connect_response(void *ctx, const struct rest_response *r)
@@ -223,7 +219,7 @@ static void on_connect_response(void *ctx, const struct rest_response *r)
     if (done->handle == on_connect_listing && (r->status == 409 || r->status == 500) &&
         !s->has_retried) {
         s->has_retried = true;
-        send_connect_listing(s);
+        send_connect_call(s, done, CONNECT_LISTING_PATH);
         return;
     }
     done->handle(s, done->name, r);
@@ -233,10 +229,7 @@ static void on_connect_response(void *ctx, const struct rest_response *r)
                                ? next_connect_request(s, call, &arena)
                                : NULL;
         if (path != NULL) {
-            call->source = s;
-            rest_client_send(
-                s->client,
-                &(struct rest_request){.path = path, .done = on_connect_response, .ctx = call});
+            send_connect_call(s, call, path);
         }
     }
     if (s->has_new_types && s->error[0] == '\0' &&
@@ -282,7 +275,8 @@ void connect_poller_start(struct connect_poller *p, const struct poll_scope *sco
             s->listing_bytes / CONNECT_BYTES_PER_MS + (p->is_shown ? 0 : CONNECT_BACKGROUND_MS);
         if (source_is_idle(s) && (!s->is_loaded || uv_now(p->loop) >= s->listed_ms + gap_ms)) {
             s->has_changed = s->has_retried = false;
-            send_connect_listing(s);
+            s->calls[0].handle = on_connect_listing;
+            send_connect_call(s, s->calls, CONNECT_LISTING_PATH);
         }
     }
 }
@@ -330,16 +324,15 @@ static void merge_source(const struct connect_source *s, struct model *draft,
         const json_t *topics = json_object_get(s->topics, parsed->name);
         *c = *parsed;
         c->last_seen_ms = s->error[0] != '\0' ? s->read_ms : 0;
-        if (!c->has_topics && json_is_string(topics)) {
+        if (!c->has_topics) {
             connect_set_topics(arena, c, json_string_value(topics));
         }
         if (wants_topics_of(s, c)) {
-            report_connect_gap(
-                draft,
-                json_is_true(topics)
-                    ? "Kafka Connect refuses to list some topics; check topic.tracking.enable"
-                    : "the topics of some connectors have not been read",
-                json_is_true(topics));
+            const char *refused =
+                "Kafka Connect refuses to list some topics; check topic.tracking.enable";
+            const char *unread = "the topics of some connectors have not been read";
+            report_connect_gap(draft, json_is_true(topics) ? refused : unread,
+                               json_is_true(topics));
         }
     }
     FOR_EACH(plugin, s->parsed.plugins, s->parsed.plugin_count) {

@@ -20,9 +20,8 @@ struct muted_groups {
 
 static bool is_valid(json_t *clusters)
 {
-    for (void *at = json_object_iter(clusters); at != NULL;
-         at = json_object_iter_next(clusters, at)) {
-        if (!json_is_array(json_object_iter_value(at))) {
+    JSON_FOR_EACH_KEY(member, clusters) {
+        if (!json_is_array(json_object_get(clusters, member))) {
             return false;
         }
     }

@@ -187,9 +187,8 @@ static int add_node(yaml_document_t *document, const char *key, json_t *value)
         return list;
     }
     int mapping = yaml_document_add_mapping(document, NULL, YAML_BLOCK_MAPPING_STYLE);
-    for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at)) {
-        const char *name = json_object_iter_key(at);
-        int member = add_node(document, name, json_object_iter_value(at));
+    JSON_FOR_EACH_KEY(name, value) {
+        int member = add_node(document, name, json_object_get(value, name));
         yaml_document_append_mapping_pair(document, mapping,
                                           add_string(document, name, strlen(name)), member);
     }

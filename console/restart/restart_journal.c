@@ -48,7 +48,7 @@ static json_t *encode_node(const struct restart_node *node)
 static bool decode_node(struct arena *arena, const json_t *o, struct restart_node *node)
 {
     const json_t *incarnation = json_object_get(o, "incarnation");
-    const char *step = json_string_value(json_object_get(o, "step"));
+    const char *step = JSON_TEXT(o, "step");
     *node = (struct restart_node){
         .id = (int32_t)json_integer_value(json_object_get(o, "node")),
         .is_broker = json_is_true(json_object_get(o, "is_broker")),

@@ -339,7 +339,7 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
 static enum err audit_without_plan(const struct journal *l, json_t *change, const char *title,
                                    const char *result, struct err_text *text)
 {
-    const char *cluster_id = json_string_value(json_object_get(change, "cluster_id"));
+    const char *cluster_id = JSON_TEXT(change, "cluster_id");
     json_t *o = new_event_line("event", result == NULL ? "request" : "response");
     json_object_update(o, change);
     journal_set(o, "title", json_text_encode(title));

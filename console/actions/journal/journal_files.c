@@ -331,14 +331,13 @@ static void read_row(struct journal_entry *r, const json_t *o)
     const json_t *dirs = json_object_get(o, "log_dirs");
     struct action_dir_move *moves =
         arena_array(&r->arena, json_array_size(dirs) + 1, sizeof *moves);
-    for (size_t i = 0; i < json_array_size(dirs); i++) {
-        const json_t *move = json_array_get(dirs, i);
+    JSON_FOR_EACH(move, dirs) {
         moves[row->dir_count++] = (struct action_dir_move){id_of(number_of(move, "broker")),
                                                            text_or_null(&r->arena, move, "before"),
                                                            text_or_null(&r->arena, move, "after")};
     }
     row->dirs = moves;
-    const char *id = json_string_value(json_object_get(o, "topic_id"));
+    const char *id = JSON_TEXT(o, "topic_id");
     if (id != NULL && !uuid_parse(id, &row->topic_id)) {
         row->topic_id = (struct uuid){0};
     }
@@ -364,8 +363,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->irreversible = string_of(&r->arena, o, "irreversible_reason");
     const json_t *left_out = json_object_get(o, "left_out");
     r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
-    for (size_t i = 0; i < json_array_size(left_out); i++) {
-        const json_t *one = json_array_get(left_out, i);
+    JSON_FOR_EACH(one, left_out) {
         r->omissions[r->omission_count++] = (struct action_omission){
             string_of(&r->arena, one, "name"), id_of(number_of(one, "partition")),
             string_of(&r->arena, one, "reason")};

@@ -156,6 +156,7 @@ static void read_config(struct action_query *q, const struct rest_response *r, U
     }
     c->config = c->values = json_object_get(r->body, "config");
     c->is_sink = str_equal(JSON_TEXT(r->body, "type"), "sink");
+    connect_set_topics(&q->arena, &c->live, JSON_TEXT(c->config, "topics"));
     action_rest_query(q, "GET", arena_printf(&q->arena, "%s/status", c->path), NULL, read_status,
                       NULL);
     if (c->read_more != NULL) {
@@ -266,14 +267,10 @@ bool connector_restores(struct action_plan *plan, const struct action_row *row, 
 
 void connector_format_row(const struct action_row *row, char out[TEXT_MAX])
 {
-    if (row->skip_reason != NULL) {
-        text_add(out, "%s", TEXT_SAFE(row->skip_reason));
-    } else {
-        text_add(out, "%s -> %s",
-                 row->from_text == NULL ? "not set"
-                                        : TEXT_SAFE(TEXT_FORMAT("%.200s", row->from_text)),
-                 row->to_text == NULL ? "not set" : TEXT_SAFE(row->to_text));
-    }
+    const char *change =
+        TEXT_FORMAT("%.200s -> %s", row->from_text != NULL ? row->from_text : "not set",
+                    row->to_text != NULL ? row->to_text : "not set");
+    text_add(out, "%s", TEXT_SAFE(row->skip_reason != NULL ? row->skip_reason : change));
 }
 
 static void mask_response(struct admin_request *r, const void *response)

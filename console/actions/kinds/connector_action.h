@@ -39,7 +39,7 @@ struct connector {
     const char *name;
     const char *path;
     const char *state;
-    struct model_connector live; /* Only its status and tasks. */
+    struct model_connector live; /* Only its status, its tasks and a sink's topics. */
     bool is_sink;
     json_t *worker; /* From GET /. */
     json_t *config; /* NULL if the connector does not exist. */

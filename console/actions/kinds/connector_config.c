@@ -84,11 +84,8 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 /* A null is never sent as a value, because it passes validation and then fails the connector. */
 static void set_value(json_t *config, const char *key, const char *value)
 {
-    if (value == NULL) {
-        json_object_del(config, key);
-    } else {
-        json_object_set_new(config, key, json_string(value));
-    }
+    json_object_del(config, key);
+    json_object_set_new(config, key, json_string(value));
 }
 
 /* Computes c->wanted. Returns false if it has set q->error. */

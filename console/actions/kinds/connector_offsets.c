@@ -11,20 +11,6 @@ static const char *format_object(struct arena *arena, const json_t *object, size
     return arena_strdup_or_null(arena, text);
 }
 
-/* Returns NULL unless `text` is a JSON object. */
-static const char *sort_keys(struct arena *arena, const char *text)
-{
-    json_auto_t *object = json_loads(text, JSON_ALLOW_NUL, NULL);
-    return format_object(arena, object, JSON_SORT_KEYS);
-}
-
-static const char *sink_offset(struct arena *arena, const char *text)
-{
-    json_auto_t *object = json_loads(text, 0, NULL);
-    const json_t *offset = json_object_get(object, "kafka_offset");
-    return json_is_integer(offset) ? arena_printf(arena, "%lld", json_integer_value(offset)) : text;
-}
-
 /* Reads "orders-3", or the worker's JSON for it. */
 static bool parse_sink_partition(const char *text, char topic[ACTION_TOPIC_BYTES], int32_t *number)
 {
@@ -41,8 +27,14 @@ static struct connector_value normalize(struct arena *arena, bool is_sink, struc
 {
     char topic[ACTION_TOPIC_BYTES];
     int32_t number = 0;
-    const char *offset = is_sink ? sink_offset(arena, v.value) : sort_keys(arena, v.value);
-    const char *key = !is_sink ? sort_keys(arena, v.key)
+    json_auto_t *object = json_loads(v.value, JSON_ALLOW_NUL, NULL);
+    json_auto_t *partition = json_loads(v.key, JSON_ALLOW_NUL, NULL);
+    json_int_t n = 0;
+    const char *offset = !is_sink ? format_object(arena, object, JSON_SORT_KEYS)
+                         : json_unpack(object, "{sI}", "kafka_offset", &n) == 0
+                             ? arena_printf(arena, "%lld", n)
+                             : v.value;
+    const char *key = !is_sink ? format_object(arena, partition, JSON_SORT_KEYS)
                       : parse_sink_partition(v.key, topic, &number)
                           ? arena_printf(arena, "%s-%d", topic, (int)number)
                           : NULL;
@@ -140,18 +132,6 @@ static void query(struct action_query *q, UNUSED const struct action_spec *spec,
     connector_query_with(q, query_offsets);
 }
 
-static bool reads_topic(const struct connector *c, const char *topic)
-{
-    LOCAL_ARENA(arena);
-    char *rest = arena_strdup_or_null(&arena, JSON_TEXT(c->config, "topics"));
-    /* Only the worker can evaluate topics.regex or a placeholder. */
-    bool found = rest == NULL || rest[0] == '\0' || strchr(rest, '$') != NULL;
-    while (rest != NULL && !found) {
-        found = str_equal(strsep(&rest, ", \t\n"), topic);
-    }
-    return found;
-}
-
 /* The worker accepts any offset of any topic, so this checks it, and resolves earliest and latest.
  * Returns true if it has refused the plan. */
 static bool refuse_sink_offset(struct action_plan *plan, const struct connector *c,
@@ -166,7 +146,7 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
     if (!is_number && !str_equal(v->value, "earliest") && !str_equal(v->value, "latest")) {
         return CONNECTOR_REFUSE(plan, "%s: expected an offset, earliest, latest or none.", v->key);
     }
-    if (!reads_topic(c, topic)) {
+    if (c->live.has_topics && !connector_uses_topic(&c->live, topic)) {
         return CONNECTOR_REFUSE(plan, "The connector does not read topic %s.", topic);
     }
     if (!str_equal(JSON_TEXT(c->worker, "kafka_cluster_id"), m->cluster_id) ||

@@ -123,10 +123,11 @@ void connect_parse_status(struct arena *arena, const json_t *body,
 
 void connect_set_topics(struct arena *arena, struct model_connector *c, const char *list)
 {
-    size_t size = strlen(list);
+    size_t size = list == NULL ? 0 : strlen(list);
     size_t count = 1 + ARRAY_SUM(size_t, letter, list, size, *letter == ',');
     char *rest = NULL;
-    if (count > CONNECT_MAX_TOPICS) {
+    /* Only the worker can resolve topics.regex or a placeholder. */
+    if (size == 0 || strchr(list, '$') != NULL || count > CONNECT_MAX_TOPICS) {
         return;
     }
     c->topics = arena_array(arena, count, sizeof *c->topics);
@@ -174,13 +175,9 @@ static void parse_connector(struct arena *arena, const struct connect_listing *l
     connect_parse_status(arena, status, &secrets, is_described, c);
     if (str_equal(JSON_TEXT(status, "type"), "sink")) {
         const char *group = copy_string_at(arena, config, "consumer.override.group.id");
-        const char *topics = JSON_TEXT(config, "topics");
         c->type = "sink";
         c->group = group != NULL ? group : arena_printf(arena, "connect-%s", c->name);
-        /* Only the worker can resolve topics.regex or a placeholder. */
-        if (topics != NULL && topics[0] != '\0' && strchr(topics, '$') == NULL) {
-            connect_set_topics(arena, c, topics);
-        }
+        connect_set_topics(arena, c, JSON_TEXT(config, "topics"));
     }
     if (is_described) {
         c->config = arena_array(arena, json_object_size(config), sizeof *c->config);
@@ -232,7 +229,7 @@ json_t *connect_parse_topics(const json_t *body, const char *name)
     JSON_FOR_EACH(topic, topics) {
         bytes_printf(&list, "%s,", json_is_string(topic) ? json_string_value(topic) : "");
     }
-    bytes_append(&list, "", 1);
+    bytes_append(&list, ",", sizeof ","); /* An empty string would mean "unknown". */
     return json_is_array(topics) ? json_string((const char *)list.data) : NULL;
 }
 

@@ -37,7 +37,7 @@ const char *connect_parse_error(struct arena *arena, const struct rest_response 
 void connect_parse_types(json_t *types, const char *plugin, const json_t *body);
 /* Returns the topics in GET /connectors/NAME/topics as a new string with commas, or NULL. */
 json_t *connect_parse_topics(const json_t *body, const char *name);
-/* Sets the connector's topics from such a string, unless there are too many. */
+/* Sets the connector's topics from such a string, unless it is NULL, empty or too long. */
 void connect_set_topics(struct arena *arena, struct model_connector *c, const char *list);
 /* These set one list of `out`, or return false if the response is malformed or too long. */
 bool connect_parse_offsets(struct arena *arena, const json_t *body, struct model_connect *out);

@@ -3,10 +3,8 @@
 #include "console/model/connect.h"
 #include "console/ui/views/view.h"
 
-enum {
-    CONNECTOR_PARTS =
-        1u << MODEL_CONNECT | 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
-};
+enum { SINK_LAG_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
+#define CONNECT_VIEW(other) .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT
 
 static enum style style_of(enum connect_state state)
 {
@@ -59,8 +57,7 @@ const struct view_ops view_connectors = {
     .name = "connectors",
     .fields = &connector_fields,
     VIEW_COLUMNS(columns),
-    .parts = CONNECTOR_PARTS,
-    .rows_from = MODEL_CONNECT,
+    CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_CONNECTOR,
@@ -171,8 +168,7 @@ static bool open_offsets(const struct view *v, UNUSED const struct row *row, str
 const struct view_ops view_connector = {
     .name = "connector",
     VIEW_COLUMNS(line_columns),
-    .parts = CONNECTOR_PARTS,
-    .rows_from = MODEL_CONNECT,
+    CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load_connector,
     .head = head,
     .open = open_offsets,
@@ -196,8 +192,7 @@ const struct view_ops view_connector_offsets = {
     .name = "connector-offsets",
     .fields = &connect_offset_fields,
     VIEW_COLUMNS(offset_columns),
-    .parts = 1u << MODEL_CONNECT,
-    .rows_from = MODEL_CONNECT,
+    CONNECT_VIEW(0),
     .load = load_offsets,
     .head = head,
 };
@@ -221,8 +216,7 @@ const struct view_ops view_connector_plugins = {
     .name = "connector-plugins",
     .fields = &connect_plugin_fields,
     VIEW_COLUMNS(plugin_columns),
-    .parts = 1u << MODEL_CONNECT,
-    .rows_from = MODEL_CONNECT,
+    CONNECT_VIEW(0),
     .load = load_plugins,
     .head = head,
 };
