@@ -61,6 +61,16 @@ struct connect_poller {
     int count;
 };
 
+const char *connect_parse_error(struct arena *arena, const struct rest_response *r)
+{
+    const char *reason =
+        json_is_object(r->body) ? JSON_TEXT(r->body, "message") : json_string_value(r->body);
+    return reason == NULL
+               ? arena_strdup(arena, r->message)
+               : arena_printf(arena, "Kafka Connect returned HTTP %d: %s%s", r->status, reason,
+                              r->error == ERR_ACCESS ? "; check the credentials" : "");
+}
+
 static void parse_source(struct connect_source *s)
 {
     struct arena arena = {0};

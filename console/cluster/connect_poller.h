@@ -7,6 +7,7 @@
 #pragma once
 
 #include "console/cluster/poller.h"
+#include "console/cluster/rest_client.h"
 
 struct connect_poller;
 
@@ -27,3 +28,5 @@ void connect_poller_apply(const struct connect_poller *p, struct model *draft, b
 
 /* Returns the one that the Kafka poller runs for poll_scope.connect, or NULL. */
 const struct connect_poller *poll_connect_poller(const struct poll *p);
+/* Returns the UNMASKED cause of a failure. Unlike r->message, it quotes any secret intact. */
+const char *connect_parse_error(struct arena *arena, const struct rest_response *r);

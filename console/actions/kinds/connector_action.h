@@ -4,6 +4,7 @@
 #pragma once
 
 #include "console/actions/engine/action_rest.h"
+#include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
 #include "console/model/advice.h"
 

@@ -41,16 +41,6 @@ void connect_parse_types(json_t *types, const char *plugin, const json_t *body)
     }
 }
 
-const char *connect_parse_error(struct arena *arena, const struct rest_response *r)
-{
-    const char *reason =
-        json_is_object(r->body) ? JSON_TEXT(r->body, "message") : json_string_value(r->body);
-    return reason == NULL
-               ? arena_strdup(arena, r->message)
-               : arena_printf(arena, "Kafka Connect returned HTTP %d: %s%s", r->status, reason,
-                              r->error == ERR_ACCESS ? "; check the credentials" : "");
-}
-
 /* Returns the innermost exception of a Java stack trace as one line. */
 static const char *find_root_cause(struct arena *arena, const char *trace)
 {

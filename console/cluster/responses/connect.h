@@ -2,7 +2,6 @@
  * allocated in `arena`, and have their secrets masked. Source: KIP-465, 558, 769 and 875. */
 #pragma once
 
-#include "console/cluster/rest_client.h"
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 
@@ -31,8 +30,6 @@ const char *connect_parse_listing(struct arena *arena, const struct connect_list
 void connect_parse_status(struct arena *arena, const json_t *body,
                           const struct connector_secrets *secrets, bool keeps_frames,
                           struct model_connector *c);
-/* Returns the UNMASKED cause of a failure. Unlike r->message, it quotes any secret intact. */
-const char *connect_parse_error(struct arena *arena, const struct rest_response *r);
 /* Adds a plug-in's passwords to `types` if `body` is its list of settings or a validation's. */
 void connect_parse_types(json_t *types, const char *plugin, const json_t *body);
 /* Returns the topics in GET /connectors/NAME/topics as a new string with commas, or NULL. */
