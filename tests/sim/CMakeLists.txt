@@ -2,7 +2,7 @@ add_subdirectory(env)
 
 # The deterministic cluster simulator; see README.md.
 program(sim
-  SOURCES main.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
+  SOURCES main.c fixed_version.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/restore.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/compaction.c workloads/undelete.c workloads/key_deleter.c checkers/link_faults.c
@@ -20,6 +20,7 @@ program(sim
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
   USES metadata_inspect server config client simenv wire env base)
+target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string)
 
 # run_seeds.sh runs many more seeds from the release build.
 add_test(NAME sim_short COMMAND sim --seed 1 --count 4)
