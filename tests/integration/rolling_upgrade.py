@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build. It is not part of CI.
+"""Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build, and goes back. It is not part of CI.
 
     tests/integration/rolling_upgrade.py COMMIT|PROGRAM [BUILD]
 
 A commit is built in build/upgrade. BUILD (default build/release) must have been built with -DBARNABAS_TESTS=ON.
 
 The cluster uses TLS, SCRAM, ACLs and a quota. Two idempotent producers, a transactional producer and a group of two
-consumers run throughout. After the upgrade, the test raises the feature levels and restarts every node again. Each record
+consumers run throughout. The test upgrades, stores state that the older program does not know, goes back, and upgrades again.
+It then raises the feature levels and restarts every node once more. Each record
 must be stored and consumed once, and the users, ACLs, quotas and the offsets of an idle group must be kept.
 """
 import json
@@ -78,6 +79,14 @@ class Upgrade(test_rolling_restart.Rolling):
             self.wait_more()
             print('node %d runs %s' % (broker.node_id, os.readlink('/proc/%d/exe' % broker.process.pid)), flush=True)
 
+    def store_new_state(self):
+        """Returns the policies."""
+        for command in ('healing pause', 'policy set team- partitions=1..4', 'topic create dropped 1 3', 'topic delete dropped --confirm dropped'):
+            self.servers.command(*command.split())
+        self.assertEqual(self.listing('topic', 'list-deleted'), [], 'an upgrade must not start to hold deleted topics')
+        self.servers.command('cluster', 'alter-config', 'deleted.topic.retention.ms=1d', 'self.healing.rebuild.mode=auto', '--confirm', 'cluster')
+        return self.listing('policy', 'list')
+
     def lower_features(self):
         return [feature for feature in self.listing('cluster', 'list-features')
                 if feature['level'] < feature['max_level'] and feature['name'] != 'kraft.version']  # The quorum is static.
@@ -97,8 +106,16 @@ class Upgrade(test_rolling_restart.Rolling):
         self.wait_more()
         self.pass_note(b'before\n')
         security = self.security()
+        old_program, cluster_fixture.BARNABASD = cluster_fixture.BARNABASD, self.new_program
+        self.restart_each_node()
+        policies = self.store_new_state()
+        cluster_fixture.BARNABASD = old_program
+        self.restart_each_node()
+        self.assertEqual(self.security(), security)
+        self.pass_note(b'back\n')
         cluster_fixture.BARNABASD = self.new_program
         self.restart_each_node()
+        self.assertEqual(self.listing('policy', 'list'), policies)
         levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
         if levels:
             self.servers.command('cluster', 'upgrade-feature', *levels, '--confirm', 'cluster')
