@@ -505,9 +505,7 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
     struct err_text notice;
     struct err_text text;
     session_open(&app.session, &events, &app);
-    char *folder = playback_folder();
-    playback_init(&app.playback, folder);
-    mem_free(folder);
+    app.playback.folder = playback_folder();
     if (options_load_display(o, &text) != ERR_NONE ||
         (driver->start != NULL && driver->start(&app.session.loop, o, &text) != ERR_NONE) ||
         open_cluster(&app, o, &text) != ERR_NONE || open_screen(&app, &notice, &text) != ERR_NONE) {

@@ -499,11 +499,6 @@ static enum err split_arguments(int argc, char **argv, struct arguments *out, st
     return e;
 }
 
-static bool has_option(const struct arguments *a, const char *name)
-{
-    return ARRAY_ANY(g, a->options, a->option_count, strcmp(g->row->name, name) == 0);
-}
-
 /* Finds the command. Returns false if there is none. */
 static bool resolve_command(const struct arguments *a, struct command_call *call)
 {
@@ -676,7 +671,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         memmove(a.words, a.words + 1, (size_t)--a.word_count * sizeof *a.words);
         out->help = true;
     }
-    out->help = out->help || has_option(&a, "help");
+    out->help = out->help || ARRAY_ANY(g, a.options, a.option_count, g->row->parse == parse_help);
     if (e == ERR_NONE && out->help && names_help_page(&a)) {
         set_words(out, a.words, 1);
         return ERR_NONE;

@@ -31,15 +31,6 @@ struct once {
     bool rejected; /* True if authentication failed, so retrying is pointless. */
 };
 
-static void print_csv(const struct model *m, const struct view_target *target,
-                      const struct gaps *gaps, FILE *out)
-{
-    struct view *v = view_new(target);
-    view_show(v, m);
-    csv_print(v, gaps, out);
-    view_free(v);
-}
-
 void print_view_table(struct view *v, FILE *out)
 {
     struct view_head head = view_head_of(v);
@@ -110,7 +101,10 @@ static void print_model(const struct model *m, const struct view_target *target,
         return;
     }
     if (format == FORMAT_CSV) {
-        print_csv(m, target, gaps, to);
+        struct view *v = view_new(target);
+        view_show(v, m);
+        csv_print(v, gaps, to);
+        view_free(v);
         return;
     }
     if (target->id == VIEW_OVERVIEW) {
@@ -150,12 +144,6 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
     return group_obstacle_is_undecided(g);
 }
 
-static int count_undecided_groups(const struct model *m)
-{
-    return ARRAY_SUM(int, group, m->groups, m->group_count,
-                     !group->muted && needs_samples(m, group, false));
-}
-
 enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text)
 {
     if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->details) {
@@ -166,7 +154,8 @@ enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text
 
 static void explain_undecided_groups(const struct options *o, const struct model *m)
 {
-    int count = count_undecided_groups(m);
+    int count =
+        ARRAY_SUM(int, g, m->groups, m->group_count, !g->muted && needs_samples(m, g, false));
     if (count > 0 && o->replay == NULL && o->format == FORMAT_TABLE &&
         o->sample_ms < GROUP_MIN_OBSERVED_MS) {
         PRINT_ERROR("the status of %s group%s with lag takes %d s to observe; add --sample %d",

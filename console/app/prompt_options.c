@@ -2,11 +2,6 @@
 
 #include "console/ui/commands.h"
 
-static void show_error(struct ui *ui, const struct err_text *why)
-{
-    UI_WARN(ui, "%s", TEXT_SAFE(why->text));
-}
-
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)
 {
     struct options o;
@@ -14,7 +9,7 @@ void prompt_options_run_action(struct ui *ui, const struct command_call *call)
     if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
         action_dialog_run_command(ui, o.command, o.words, o.word_count);
     } else {
-        show_error(ui, &why);
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
 }
 
@@ -25,7 +20,7 @@ void prompt_options_what_if(struct ui *ui, const struct command_call *call)
     if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
         prompt_commands_what_if(ui, o.rack, o.brokers);
     } else {
-        show_error(ui, &why);
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
 }
 
@@ -44,7 +39,7 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
         before_jq.count--;
     }
     if (options_parse_prompt(&before_jq, &o, &why) != ERR_NONE) {
-        show_error(ui, &why);
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
         return;
     }
     if (!record_commands_resolve_name(ui, o.words[0], topic, &partition)) {
@@ -59,7 +54,7 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
         query_parse(&q, jq, ui->now_ms, &why)) {
         record_commands_open_query(ui, &q);
     } else {
-        show_error(ui, &why);
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
         query_free(&q);
     }
 }

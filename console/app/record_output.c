@@ -37,27 +37,24 @@ static const char *headers_text(struct record_output *out, const struct message 
 static void set_field(struct record_output *out, json_t *object, const char *name,
                       const struct message_field *field)
 {
-    char other[32];
     struct wire_bytes data = message_field_content(field);
     bool is_text = data.size >= 0 && record_is_text(data);
     json_object_set_new(object, name,
                         is_text ? json_stringn((const char *)data.data, (size_t)data.size)
                                 : json_null());
     if (!is_text && data.size >= 0) {
-        snprintf(other, sizeof other, "%s_hex", name);
-        json_object_set_new(object, other, json_string(line_of(out, data, RECORD_FORMAT_HEX)));
+        json_object_set_new(object, TEXT_FORMAT("%s_hex", name),
+                            json_string(line_of(out, data, RECORD_FORMAT_HEX)));
     }
     if (field->decoded.size > 0) {
-        snprintf(other, sizeof other, "%s_decoded", name);
-        json_object_set_new(object, other, json_true());
+        json_object_set_new(object, TEXT_FORMAT("%s_decoded", name), json_true());
     }
     if (field->schema_id > 0) {
-        snprintf(other, sizeof other, "%s_schema_id", name);
-        json_object_set_new(object, other, json_integer(field->schema_id));
+        json_object_set_new(object, TEXT_FORMAT("%s_schema_id", name),
+                            json_integer(field->schema_id));
     } else if (!uuid_is_zero(&field->schema_guid)) {
         char guid[MESSAGE_GUID_BYTES];
-        snprintf(other, sizeof other, "%s_schema_guid", name);
-        json_object_set_new(object, other,
+        json_object_set_new(object, TEXT_FORMAT("%s_schema_guid", name),
                             json_string(message_format_guid(&field->schema_guid, guid)));
     }
 }

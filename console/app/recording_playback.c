@@ -28,12 +28,6 @@ char *playback_path(const char *folder, const char *source)
     return newest[0] == '\0' ? NULL : mem_strdup(newest);
 }
 
-void playback_init(struct playback *r, const char *folder)
-{
-    memset(r, 0, sizeof *r);
-    r->folder = folder == NULL ? NULL : mem_strdup(folder);
-}
-
 void playback_free(struct playback *r)
 {
     recording_close(r->recording);

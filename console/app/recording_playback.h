@@ -6,15 +6,12 @@
 #include "console/ui/ui.h"
 
 struct playback {
-    char *folder;                /* The history directory, or NULL if there is none. */
+    char *folder; /* From playback_folder(); owned. The other fields start as zero. */
     struct recording *recording; /* The open recording; NULL while live data is shown. */
     int index;   /* The position in the recording of the cluster snapshot on screen. */
     bool replay; /* Started with --replay, so there is no live data. */
 };
 
-/* Initializes `r`. `folder` is the directory that holds recordings, or NULL; the string is
- * copied. */
-void playback_init(struct playback *r, const char *folder);
 /* Opens a recording for --replay and shows its first snapshot. `source` is a file, a directory, or
  * "last" for the newest recording. */
 enum err playback_replay(struct playback *r, const char *source, struct ui *ui,

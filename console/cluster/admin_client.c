@@ -200,10 +200,7 @@ struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
     struct admin_client *created = NULL;
     const char *address =
         arena_printf(&scratch, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, (int)port);
-    if (admin_client_new(loop, address, connection, &created, NULL) != ERR_NONE) {
-        created = NULL;
-    }
-    return created;
+    return admin_client_new(loop, address, connection, &created, NULL) == ERR_NONE ? created : NULL;
 }
 
 struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,

@@ -23,13 +23,12 @@ static void send_configs(struct poll *p, int first, int count)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, on_configs);
     struct describe_configs_request *r = c->request;
-    enum { KEY_COUNT = 5 };
-    struct wire_str *keys = arena_array(&c->arena, KEY_COUNT, sizeof *keys);
-    keys[0] = wire_str("min.insync.replicas");
-    keys[1] = wire_str("leader.replication.throttled.replicas");
-    keys[2] = wire_str("follower.replication.throttled.replicas");
-    keys[3] = wire_str("unclean.leader.election.enable");
-    keys[4] = wire_str("remote.storage.enable");
+    struct wire_str names[] = {
+        wire_str("min.insync.replicas"), wire_str("leader.replication.throttled.replicas"),
+        wire_str("follower.replication.throttled.replicas"),
+        wire_str("unclean.leader.election.enable"), wire_str("remote.storage.enable")};
+    enum { KEY_COUNT = ARRAY_LENGTH(names) };
+    struct wire_str *keys = arena_dup(&c->arena, names, sizeof names);
     ITEMS_NEW(&c->arena, r->resources, count);
     for (int i = 0; i < count; i++) {
         const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
@@ -71,11 +70,8 @@ static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part
 void poll_request_configs(struct poll *p)
 {
     int topics = p->draft->topic_count;
-    bool unread = false;
-    for (int i = 0; i < topics; i++) {
-        unread |=
-            p->draft->topics[i].min_insync == MODEL_UNKNOWN && p->draft->topics[i].error == NULL;
-    }
+    bool unread =
+        ARRAY_ANY(t, p->draft->topics, topics, t->min_insync == MODEL_UNKNOWN && t->error == NULL);
     /* Fetch the topic configs ahead of schedule if some topic's min.insync.replicas is still
      * unknown. Do so on an explicit refresh too, because the operator may be about to change a
      * config. */

@@ -26,12 +26,10 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
         return;
     }
     /* Skip duplicates: brokers reject a request that names a resource twice. */
-    for (int i = 0; i < w->setting_count; i++) {
-        if (w->settings[i].number == broker && strcmp(w->settings[i].name, name) == 0) {
-            return;
-        }
+    if (!ARRAY_ANY(s, w->settings, w->setting_count,
+                   s->number == broker && strcmp(s->name, name) == 0)) {
+        add_name(&w->settings, &w->setting_count, name, broker);
     }
-    add_name(&w->settings, &w->setting_count, name, broker);
 }
 
 void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,

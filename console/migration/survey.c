@@ -12,6 +12,7 @@
 #include "common/base/version.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
+#include "common/wire/reflection.h"
 #include "console/migration/survey_internal.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
@@ -69,8 +70,8 @@ static char *check_node(const struct survey *s, int32_t id)
         .configuration_keys.count = -1};
     struct describe_configs_request body = {.resources = {.items = &resource, .count = 1}};
     struct describe_configs_response response;
-    struct survey_request r = {survey_node_name(s, id), "configs", id,
-                               API(DESCRIBE_CONFIGS, describe_configs, &body)};
+    struct survey_request r = {survey_node_name(s, id), "configs", id, WIRE_DESCRIBE_CONFIGS,
+                               .body = &body};
     if (!survey_call(s, &r, &response) ||
         !survey_succeeded(s, &r,
                           response.results.count == 1 ? response.results.items->error_code
@@ -116,8 +117,8 @@ static void check_controllers(const struct survey *s,
                                                   .partitions = {.items = &partition, .count = 1}};
     struct describe_quorum_request body = {.topics = {.items = &topic, .count = 1}};
     struct describe_quorum_response response;
-    struct survey_request r = {"cluster", "list of controllers", -1,
-                               API(DESCRIBE_QUORUM, describe_quorum, &body)};
+    struct survey_request r = {"cluster", "list of controllers", -1, WIRE_DESCRIBE_QUORUM,
+                               .body = &body};
     if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
         return;
     }
@@ -154,17 +155,28 @@ static bool is_canonical_address(const char *name)
            strcmp(name, canonical) == 0;
 }
 
+/* Reads a listing of the whole cluster, which is empty on failure. The failure is reported, unless
+ * it is the error `disabled`, with which a cluster says that it lacks the feature. */
+static void read_listing(const struct survey *s, const char *subject, int16_t api_key,
+                         const void *body, int16_t disabled, void *response)
+{
+    const struct wire_message *type = wire_api_of(api_key)->response;
+    struct survey_request r = {"cluster", subject, -1, api_key, .body = body};
+    const int16_t *code =
+        wire_value_field(wire_value_view(type, wire_message_max(type), response), "error_code").at;
+    if (!survey_call(s, &r, response) || (*code != KAFKA_NONE && *code == disabled) ||
+        !survey_succeeded(s, &r, *code)) {
+        memset(response, 0, wire_message_size(type));
+    }
+}
+
 static void check_quotas(const struct survey *s)
 {
     struct describe_client_quotas_request_component filter = {
         .entity_type = wire_str("ip"), .match_type = QUOTA_MATCH_ANY, .match = WIRE_STR_NULL};
     struct describe_client_quotas_request body = {.components = {.items = &filter, .count = 1}};
     struct describe_client_quotas_response response;
-    struct survey_request r = {"cluster", "quotas", -1,
-                               API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, &body)};
-    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "quotas", WIRE_DESCRIBE_CLIENT_QUOTAS, &body, KAFKA_NONE, &response);
     FOR_EACH_ITEM(entry, response.entries) {
         FOR_EACH_ITEM(entity, entry->entity) {
             if (entity->entity_name.size > 0 &&
@@ -189,11 +201,7 @@ static void check_acls(const struct survey *s)
                                          .operation = ACL_ANY,
                                          .permission_type = ACL_ANY};
     struct describe_acls_response response;
-    struct survey_request r = {"cluster", "ACLs", -1, API(DESCRIBE_ACLS, describe_acls, &body)};
-    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_SECURITY_DISABLED ||
-        !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "ACLs", WIRE_DESCRIBE_ACLS, &body, KAFKA_SECURITY_DISABLED, &response);
     FOR_EACH_ITEM(resource, response.resources) {
         FOR_EACH_ITEM(acl, resource->acls) {
             const char *host = wire_str_dup(s->arena, acl->host);
@@ -233,12 +241,8 @@ static void check_self_healing(const struct survey *s)
 {
     struct describe_self_healing_request body = {0};
     struct describe_self_healing_response response;
-    struct survey_request r = {"cluster", "self-healing goals", -1,
-                               API(DESCRIBE_SELF_HEALING, describe_self_healing, &body)};
-    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
-        !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "self-healing goals", WIRE_DESCRIBE_SELF_HEALING, &body,
+                 KAFKA_UNSUPPORTED_VERSION, &response);
     FOR_EACH_ITEM(goal, response.goals) {
         check_goal(s, goal);
     }
@@ -248,11 +252,7 @@ static void check_restores(const struct survey *s)
 {
     struct describe_restores_request body = {0};
     struct describe_restores_response response;
-    struct survey_request r = {"cluster", "restores", -1,
-                               API(DESCRIBE_RESTORES, describe_restores, &body)};
-    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "restores", WIRE_DESCRIBE_RESTORES, &body, KAFKA_NONE, &response);
     FOR_EACH_ITEM(t, response.topics) {
         bool depends =
             t->state != RESTORE_DONE ||
@@ -272,12 +272,8 @@ static void check_blocked_users(const struct survey *s)
 {
     struct list_blocked_principals_request body = {0};
     struct list_blocked_principals_response response;
-    struct survey_request r = {"cluster", "blocked users", -1,
-                               API(LIST_BLOCKED_PRINCIPALS, list_blocked_principals, &body)};
-    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
-        !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "blocked users", WIRE_LIST_BLOCKED_PRINCIPALS, &body, KAFKA_UNSUPPORTED_VERSION,
+                 &response);
     FOR_EACH_ITEM(p, response.principals) {
         migration_report_add(
             s->report, MIGRATION_WARNING, survey_name(s, "principal", p->name),
@@ -291,12 +287,8 @@ static void check_held_topics(const struct survey *s)
 {
     struct list_deleted_topics_request body = {WIRE_STR_NULL};
     struct list_deleted_topics_response response;
-    struct survey_request r = {"cluster", "deleted topics", -1,
-                               API(LIST_DELETED_TOPICS, list_deleted_topics, &body)};
-    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
-        !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
+    read_listing(s, "deleted topics", WIRE_LIST_DELETED_TOPICS, &body, KAFKA_UNSUPPORTED_VERSION,
+                 &response);
     FOR_EACH_ITEM(t, response.topics) {
         migration_report_add(
             s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name),
@@ -309,10 +301,9 @@ static void check_policies(const struct survey *s)
 {
     struct describe_policies_request body = {0};
     struct describe_policies_response response;
-    struct survey_request r = {"cluster", "policies", -1,
-                               API(DESCRIBE_POLICIES, describe_policies, &body)};
-    if (survey_call(s, &r, &response) && response.error_code != KAFKA_UNSUPPORTED_VERSION &&
-        survey_succeeded(s, &r, response.error_code) && response.rules.count > 0) {
+    read_listing(s, "policies", WIRE_DESCRIBE_POLICIES, &body, KAFKA_UNSUPPORTED_VERSION,
+                 &response);
+    if (response.rules.count > 0) {
         migration_report_add(
             s->report, MIGRATION_WARNING, "cluster",
             "Before going back, replace the rules in `barnabas policy list` with plug-ins or ACLs.",
@@ -339,7 +330,7 @@ static void check_brokers(const struct survey *s, const struct describe_cluster_
     check_controllers(s, cluster, static_voters);
     struct metadata_request body = {.topics.count = -1};
     struct metadata_response metadata;
-    struct survey_request r = {"cluster", "topics", -1, API(METADATA, metadata, &body)};
+    struct survey_request r = {"cluster", "topics", -1, WIRE_METADATA, .body = &body};
     if (survey_call(s, &r, &metadata) && survey_succeeded(s, &r, metadata.error_code)) {
         survey_topics(s, &metadata);
     }
@@ -354,8 +345,7 @@ static void check_cluster(const struct survey *s)
     wire_defaults(&wire_api_versions_request, &hello);
     hello.client_software_name = wire_str("barnabas");
     hello.client_software_version = wire_str(version_release());
-    struct survey_request r = {"cluster", "feature levels", -1,
-                               API(API_VERSIONS, api_versions, &hello)};
+    struct survey_request r = {"cluster", "feature levels", -1, WIRE_API_VERSIONS, .body = &hello};
     if (!survey_call(s, &r, &versions) || !survey_succeeded(s, &r, versions.error_code)) {
         return;
     }
@@ -369,8 +359,8 @@ static void check_cluster(const struct survey *s)
         .endpoint_type = of_brokers ? ENDPOINT_BROKERS : ENDPOINT_CONTROLLERS,
         .include_fenced_brokers = of_brokers && offers(&versions, WIRE_DESCRIBE_CLUSTER, 2)};
     struct describe_cluster_response cluster;
-    r = (struct survey_request){"cluster", "list of nodes", -1,
-                                API(DESCRIBE_CLUSTER, describe_cluster, &body)};
+    r = (struct survey_request){"cluster", "list of nodes", -1, WIRE_DESCRIBE_CLUSTER,
+                                .body = &body};
     if (!survey_call(s, &r, &cluster) || !survey_succeeded(s, &r, cluster.error_code)) {
         return;
     }

@@ -21,14 +21,8 @@ struct survey_request {
     int32_t node;        /* The destination, or -1 for any node. */
     int16_t api_key;
     const void *body;
-    const struct wire_message *response_schema;
     int16_t max_version; /* 0 for no limit. */
 };
-
-/* Initializes a survey_request, as in {"node 1", "groups", 1, API(LIST_GROUPS, list_groups, &b)}.
- */
-#define API(KEY, name, body_)                                                                      \
-    .api_key = WIRE_##KEY, .body = (body_), .response_schema = &wire_##name##_response
 
 /* Sends a request and decodes its response into s->arena. If there is none, reports the object as
  * unchecked and returns false. */

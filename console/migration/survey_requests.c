@@ -26,7 +26,7 @@ static void report_unchecked(const struct survey *s, const struct survey_request
 static void on_response(void *ctx, const struct client_result *result)
 {
     struct pending *p = ctx;
-    const struct wire_message *schema = p->request->response_schema;
+    const struct wire_message *schema = wire_api_of(p->request->api_key)->response;
     struct arena *arena = p->survey->arena;
     struct wire_out out = {0};
     if (result->response != NULL &&
@@ -89,7 +89,7 @@ void survey_configs(const struct survey *s, const char *kind,
         body.resources.count = count - at < CONFIGS_PER_REQUEST ? count - at : CONFIGS_PER_REQUEST;
         struct describe_configs_response response;
         struct survey_request r = {arena_printf(&scratch, "%ss", kind), "configs", -1,
-                                   API(DESCRIBE_CONFIGS, describe_configs, &body)};
+                                   WIRE_DESCRIBE_CONFIGS, .body = &body};
         if (survey_call(&batch, &r, &response)) {
             FOR_EACH_ITEM(result, response.results) {
                 r.object = survey_name(&batch, kind, result->resource_name);

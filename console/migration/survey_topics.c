@@ -18,7 +18,7 @@ static void find_hidden_topics(const struct survey *s, const struct metadata_res
     struct describe_log_dirs_request body = {.topics.count = -1};
     struct describe_log_dirs_response response;
     struct survey_request r = {survey_node_name(s, broker), "complete list of topics", broker,
-                               API(DESCRIBE_LOG_DIRS, describe_log_dirs, &body)};
+                               WIRE_DESCRIBE_LOG_DIRS, .body = &body};
     if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
         return;
     }
@@ -53,8 +53,9 @@ static void check_first_batch(const struct survey *s, int32_t leader, struct wir
     wire_defaults(&wire_fetch_request, &body);
     body.topics.items = &topic;
     body.topics.count = 1;
-    struct survey_request r = {survey_name(&fetch, "topic", name), "message format", leader,
-                               API(FETCH, fetch, &body), .max_version = LAST_FETCH_BY_NAME};
+    struct survey_request r = {
+        survey_name(&fetch, "topic", name), "message format", leader, WIRE_FETCH, .body = &body,
+        .max_version = LAST_FETCH_BY_NAME};
     /* A throttled fetch returns no topics. */
     if (survey_call(&fetch, &r, &response) && survey_succeeded(s, &r, response.error_code) &&
         survey_succeeded(
@@ -94,7 +95,7 @@ static void check_message_formats(const struct survey *s, const struct metadata_
         body.topics.count += to->partitions.count > 0;
     }
     struct survey_request r = {survey_node_name(s, leader), "message format", leader,
-                               API(LIST_OFFSETS, list_offsets, &body)};
+                               WIRE_LIST_OFFSETS, .body = &body};
     if (body.topics.count == 0 || !survey_call(s, &r, &response)) {
         return;
     }

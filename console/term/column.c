@@ -99,7 +99,8 @@ static void show_number(struct cell *c, enum field_unit unit, int64_t number)
         break;
     case UNIT_RECORD_RATE:
     case UNIT_MILLI:
-        cell_rate(c, number);
+        cell_number(c, number);
+        text_rate(number, c->text);
         break;
     case UNIT_MICROSECONDS:
         cell_number(c, number);
@@ -141,9 +142,9 @@ void cell_value(struct cell *c, enum field_unit unit, struct field_value value)
         show_number(c, unit, value.number);
     }
     if (model_known(value.number) && (value.is_lower_bound || value.is_estimate)) {
-        char text[TEXT_MAX] = "";
-        text_add(text, "%s%s", value.is_lower_bound ? ">=" : "~", c->text + (c->text[0] == '~'));
-        memcpy(c->text, text, sizeof text);
+        text_format(
+            c->text, "%s",
+            TEXT_FORMAT("%s%s", value.is_lower_bound ? ">=" : "~", c->text + (c->text[0] == '~')));
     }
     c->is_lower_bound = value.is_lower_bound;
     c->stale_ms = value.stale_ms;

@@ -512,12 +512,6 @@ void cell_size(struct cell *c, int64_t bytes)
     text_size(bytes, c->text);
 }
 
-void cell_rate(struct cell *c, int64_t rate_milli)
-{
-    cell_number(c, rate_milli);
-    text_rate(rate_milli, c->text);
-}
-
 void cell_meter(struct cell *c, int64_t value, int64_t total)
 {
     cell_sort_by(c, value);

@@ -173,8 +173,6 @@ bool table_mark(struct table *t, enum input input);
 /* Returns the row under the cursor, or NULL if no row is shown. */
 const struct row *table_selected(const struct table *t);
 
-/* Draws the column titles and rows in `rows` screen lines, starting at line `row`. */
-void table_draw(struct table *t, struct screen *s, int row, int rows);
 enum {
     TABLE_TITLES = 1,       /* Column titles on a highlighted line. */
     TABLE_PLAIN_TITLES = 2, /* Dim column titles, for a table inside a panel. */
@@ -200,7 +198,6 @@ void cell_sort_by(struct cell *c, int64_t number); /* Leaves the text as it is. 
 void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);
-void cell_rate(struct cell *c, int64_t rate_milli);
 /* Makes the cell a meter, whose preferred width is its column's max_cells. */
 void cell_meter(struct cell *c, int64_t value, int64_t total);
 /* Adds thousands separators to the text of a quantity, as the screen shows it. */

@@ -179,12 +179,6 @@ static void scroll_to_cursor(struct table *t)
     }
 }
 
-void table_draw(struct table *t, struct screen *s, int row, int rows)
-{
-    table_draw_in(t, s, (struct area){row, 0, rows, screen_columns(s)},
-                  TABLE_TITLES | TABLE_CURSOR | TABLE_TARGETS);
-}
-
 void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts)
 {
     int title_rows = (parts & (TABLE_TITLES | TABLE_PLAIN_TITLES)) != 0;

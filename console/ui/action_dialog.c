@@ -372,9 +372,7 @@ void action_dialog_edit_config(struct ui *ui)
 static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_MAX_BYTES])
 {
     const struct row *row = selected_row(ui);
-    char what[64];
-    snprintf(what, sizeof what, "select only one partition for :%s", command);
-    if (reject_multiple_marks(ui, what)) {
+    if (reject_multiple_marks(ui, TEXT_FORMAT("select only one partition for :%s", command))) {
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
@@ -570,7 +568,6 @@ static void prompt_dir_move(struct ui *ui, const struct row *row, bool cancels)
 
 static void start_dir_action(struct ui *ui, enum input input)
 {
-    char broker[16];
     const struct row *row = selected_row(ui);
     if (reject_multiple_marks(ui, "select only one row")) {
         return;
@@ -584,8 +581,7 @@ static void start_dir_action(struct ui *ui, enum input input)
         const char *name = input == INPUT_MOVE_DIR ? "broker empty-dir"
                            : d->cordoned           ? "broker uncordon"
                                                    : "broker cordon";
-        const char *words[] = {broker, d->path};
-        snprintf(broker, sizeof broker, "%d", (int)row->id.number);
+        const char *words[] = {TEXT_NUMBER(row->id.number), d->path};
         start_named(ui, name, words, 2);
     }
 }
@@ -599,10 +595,8 @@ static void list_or_skip_damage(struct ui *ui)
         UI_INFORM(ui, "select one damaged range to skip");
     } else {
         const struct damaged_range *r = row->item;
-        char *partition = TEXT_FORMAT("%d", (int)r->partition);
-        char *offset = TEXT_FORMAT("%lld", (long long)r->first_offset);
-        start_named(ui, "partition skip-damage", (const char *const[]){r->topic, partition, offset},
-                    3);
+        const char *words[] = {r->topic, TEXT_NUMBER(r->partition), TEXT_NUMBER(r->first_offset)};
+        start_named(ui, "partition skip-damage", words, 3);
     }
 }
 

@@ -284,31 +284,14 @@ static bool scroll(struct action_panel *p, const struct action *a, int key)
 {
     int page = MAX(p->page, 1);
     int last = action_row_count(a) - page;
-    int top = p->row_top;
-    switch ((int)keys_lookup(key)) {
-    case INPUT_DOWN:
-        top++;
-        break;
-    case INPUT_UP:
-        top--;
-        break;
-    case INPUT_PAGE_DOWN:
-        top += page;
-        break;
-    case INPUT_PAGE_UP:
-        top -= page;
-        break;
-    case INPUT_FIRST:
-        top = 0;
-        break;
-    case INPUT_LAST:
-        top = last;
-        break;
-    default:
+    enum input input = keys_lookup(key);
+    const int steps[] = {
+        [INPUT_DOWN] = 1,        [INPUT_UP] = -1,          [INPUT_PAGE_DOWN] = page,
+        [INPUT_PAGE_UP] = -page, [INPUT_FIRST] = -INT_MAX, [INPUT_LAST] = action_row_count(a)};
+    if ((size_t)input >= ARRAY_LENGTH(steps) || steps[input] == 0) {
         return false;
     }
-    top = MIN(top, last);
-    p->row_top = MAX(top, 0);
+    p->row_top = MAX(MIN(p->row_top + steps[input], last), 0);
     return true;
 }
 
@@ -342,20 +325,13 @@ static bool typing_key(struct action_panel *p, struct action *a, int key, int64_
     prompt_open(&prompt, ' ', p->typed, NULL, NULL);
     enum prompt_event event = prompt_key(&prompt, key);
     prompt_free(&prompt);
-    switch (event) {
-    case PROMPT_ACCEPTED:
+    if (event == PROMPT_ACCEPTED) {
         p->mistyped = !action_submit_name(a, prompt.text, now_ms);
         p->typed[0] = '\0';
-        return true;
-    case PROMPT_CANCELLED:
-        return close_action(p, a);
-    case PROMPT_EDITED:
+    } else if (event == PROMPT_EDITED) {
         snprintf(p->typed, sizeof p->typed, "%s", prompt.text);
-        break;
-    case PROMPT_IGNORED:
-        break;
     }
-    return true;
+    return event != PROMPT_CANCELLED || close_action(p, a);
 }
 
 /* Accepts the typed text as the new password or as its repetition. */

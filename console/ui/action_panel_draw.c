@@ -164,10 +164,8 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     }
     name_set_free(&all.names);
     if (available < count) {
-        text[0] = '\0';
-        text_add(
-            text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", p->state->row_top + 1,
-            p->state->row_top + available < count ? p->state->row_top + available : count, count);
+        text_format(text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End",
+                    p->state->row_top + 1, MIN(p->state->row_top + available, count), count);
         panel_text(p, "", text, STYLE_DIM);
     }
 }

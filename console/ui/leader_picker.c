@@ -43,11 +43,8 @@ void leader_picker_open(struct ui *ui, const char *topic, int32_t partition)
 
 static void choose(struct ui *ui, int32_t broker)
 {
-    char partition[TEXT_MAX];
-    char id[16];
-    const char *words[] = {partition, id};
-    snprintf(partition, sizeof partition, "%s-%d", ui->picker.topic, (int)ui->picker.partition);
-    snprintf(id, sizeof id, "%d", (int)broker);
+    const char *words[] = {TEXT_FORMAT("%s-%d", ui->picker.topic, (int)ui->picker.partition),
+                           TEXT_NUMBER(broker)};
     ui->picker.open = false;
     action_dialog_run_command(ui, command_named(ui->grammar, "partition lead"), words, 2);
 }

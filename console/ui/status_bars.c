@@ -479,7 +479,8 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         top += line->text[0] == '\0' ? 1 : panel_draw_text(s, lines, line->style, line->text);
     }
     bottom -= detail_pane_draw(ui, s, (struct area){top, 0, bottom - top, screen_columns(s)});
-    table_draw(&v->table, s, top, bottom - top);
+    table_draw_in(&v->table, s, (struct area){top, 0, bottom - top, screen_columns(s)},
+                  TABLE_TITLES | TABLE_CURSOR | TABLE_TARGETS);
     if (v->table.shown_count == 0 && bottom > top + 1) {
         screen_put(s, top + 1, 0, STYLE_DIM, empty_table_text(v));
     }

@@ -252,6 +252,7 @@ void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *s
     scope->everything |= spec->ops->needs.everything;
     scope->broker_settings |= spec->ops->needs.broker_settings;
     scope->features |= spec->ops->needs.features;
+    scope->current_damage |= spec->ops->needs.current_damage;
     if (spec->ops->poll_scope != NULL) {
         spec->ops->poll_scope(spec, scope);
     }

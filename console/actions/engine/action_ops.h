@@ -30,7 +30,8 @@ struct action_ops {
     /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
      * the first plan, when only the metadata is sure to have been read. Default: nothing. */
     enum err (*resolve)(struct action_spec *spec, const struct model *m, struct err_text *text);
-    /* What every plan needs: only `parts`, `everything`, `broker_settings` and `features`. */
+    /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features` and
+     * `current_damage`. */
     struct poll_scope needs;
     /* Adds the other data that the plan needs to `scope`. Default: only the metadata, the
      * reassignments and the topics' main configs, which are always polled. */
@@ -76,7 +77,8 @@ struct action_ops {
      * AlterPartitionReassignments or ElectLeaders, according to the batch's phase. */
     void (*send)(struct admin_request *r, const struct action *a);
     /* Records the results in one decoded response. Unused if send() handles its own responses.
-     * Default: the error of the only element of `results` or `topics`, or else of the response. */
+     * Default: the error of the only element of `results`, `topics` or `responses`, or else of the
+     * response. */
     void (*read_response)(struct admin_request *r, const void *body);
     bool can_validate; /* send() honours r->validate_only, which --dry-run sets. */
     /* Replaces batch_advance() for a change that is not visible in the metadata. */
@@ -254,6 +256,7 @@ bool action_group_fresh(const struct action_spec *spec, const struct model *m, i
                         char why[TEXT_MAX]);
 /* Appends the replicas, with those that a reassignment adds and removes, as in "2,+4,-1". */
 void action_format_replicas(char text[TEXT_MAX], const struct model_partition *p);
+void action_format_isr(char text[TEXT_MAX], const struct model_partition *p, const char *if_empty);
 /* Appends the broker ids, as in "1,2,3". */
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 

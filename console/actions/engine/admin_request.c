@@ -79,6 +79,7 @@ static void read_single_result(struct admin_request *r, const void *body)
     struct wire_value result = wire_value_view(type, wire_message_max(type), body);
     struct wire_value list = wire_value_field(result, "results");
     list = list.at != NULL ? list : wire_value_field(result, "topics");
+    list = list.at != NULL ? list : wire_value_field(result, "responses");
     result = wire_value_count(list) == 1 ? wire_value_item(list, 0) : result;
     const int16_t *code = wire_value_field(result, "error_code").at;
     const struct wire_str *message = wire_value_field(result, "error_message").at;

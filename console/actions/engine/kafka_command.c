@@ -161,11 +161,7 @@ char *action_kafka_command(const struct action *a)
 {
     const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
-    if (ops->kafka_command != NULL) {
-        ops->kafka_command(a, &out);
-    } else {
-        kafka_command_partitions(a, &out);
-    }
+    (ops->kafka_command != NULL ? ops->kafka_command : kafka_command_partitions)(a, &out);
     bytes_printf(&out, "%s", out.size == 0 ? "(none)" : "");
     return (char *)out.data;
 }

@@ -126,6 +126,13 @@ const char *action_common_advice(int16_t code)
                : "Nothing was changed.";
 }
 
+static const char *controller_advice(int16_t code)
+{
+    return code == KAFKA_NOT_CONTROLLER || code == KAFKA_BROKER_NOT_AVAILABLE
+               ? "The active controller may be changing. Try again in a few seconds."
+               : action_common_advice(code);
+}
+
 int action_rows_of_topic(const struct action_plan *plan, int first)
 {
     int count = 0;
@@ -232,11 +239,8 @@ const char *action_reassign_advice(int16_t code)
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
         return "Reassigning partitions requires the ALTER permission on the cluster.";
-    case KAFKA_NOT_CONTROLLER:
-    case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The active controller may be changing. Try again in a few seconds.";
     default:
-        return action_common_advice(code);
+        return controller_advice(code);
     }
 }
 
@@ -376,11 +380,8 @@ const char *action_resource_advice(int16_t code)
         return "This user lacks the required permission (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
     case KAFKA_NON_EMPTY_GROUP:
         return "A consumer has joined the group. Stop it and retry.";
-    case KAFKA_NOT_CONTROLLER:
-    case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The active controller may be changing. Try again in a few seconds.";
     default:
-        return action_common_advice(code);
+        return controller_advice(code);
     }
 }
 
@@ -422,11 +423,8 @@ const char *action_elect_advice(int16_t code)
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
         return "Electing leaders requires the ALTER permission on the cluster.";
-    case KAFKA_NOT_CONTROLLER:
-    case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The active controller may be changing. Try again in a few seconds.";
     default:
-        return action_common_advice(code);
+        return controller_advice(code);
     }
 }
 
@@ -530,4 +528,15 @@ void action_format_replicas(char text[TEXT_MAX], const struct model_partition *p
                                : "",
                  (int)r->broker);
     }
+}
+
+void action_format_isr(char text[TEXT_MAX], const struct model_partition *p, const char *if_empty)
+{
+    int count = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (r->in_sync) {
+            text_add(text, "%s%d", count++ == 0 ? "" : ",", (int)r->broker);
+        }
+    }
+    text_add(text, "%s", count == 0 ? if_empty : "");
 }

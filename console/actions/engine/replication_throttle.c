@@ -250,7 +250,7 @@ static void add_config(struct incremental_alter_configs_request_resource *to, co
 {
     to->configs.items[to->configs.count].name = wire_str(name);
     to->configs.items[to->configs.count].config_operation = value == NULL ? DELETE : SET;
-    to->configs.items[to->configs.count++].value = value == NULL ? WIRE_STR_NULL : wire_str(value);
+    to->configs.items[to->configs.count++].value = wire_str(value);
 }
 
 /* Sends the leader and follower configs of `count` rows, which are one broker or all topics. */

@@ -14,9 +14,8 @@
 
 bool action_has_more(const struct action *a)
 {
-    return a->state == ACTION_READY || (action_is_running(a) && a->throttle.listed) ||
-           (a->state == ACTION_IN_FLIGHT && !batch_is_last_request(a)) ||
-           (a->state == ACTION_VERIFYING && !batch_is_last_request(a));
+    return a->state == ACTION_READY ||
+           (action_is_running(a) && (a->throttle.listed || !batch_is_last_request(a)));
 }
 
 static bool batch_needs(const struct action *a, int phase)

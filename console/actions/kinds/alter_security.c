@@ -150,7 +150,7 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
 static void warn(struct action_plan *plan, const char *sentence)
 {
     if (strstr(plan->notice, sentence) == NULL) {
-        text_add(plan->notice, "%s%s", plan->notice[0] == '\0' ? "" : " ", sentence);
+        text_add(action_add_notice(plan), "%s", sentence);
     }
 }
 

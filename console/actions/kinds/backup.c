@@ -496,12 +496,6 @@ static void send_claim(struct admin_request *r, UNUSED const struct action *a)
     admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
 }
 
-static void read_claim(struct admin_request *r, const void *body)
-{
-    const struct claim_prefix_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
-}
-
 static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
     const struct describe_backup_response_cluster *owner = a->spec.queried;
@@ -518,7 +512,6 @@ const struct action_ops action_backup_claim = {
     .reads_store = true,
     .plan = plan_claim,
     .send = send_claim,
-    .read_response = read_claim,
     .verify = verify_claim,
     .state_label = "now",
     .failed = "Claim failed",

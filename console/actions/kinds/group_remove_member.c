@@ -87,9 +87,9 @@ static void send_request(struct admin_request *r, const struct action *a)
     ADMIN_ARRAY(r, body->members, a->plan.row_count);
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        body->members.items[i] = (struct leave_group_request_member){
-            wire_str(row->topic), row->detail == NULL ? WIRE_STR_NULL : wire_str(row->detail),
-            wire_str("member was removed by an admin")};
+        body->members.items[i] =
+            (struct leave_group_request_member){wire_str(row->topic), wire_str(row->detail),
+                                                wire_str("member was removed by an admin")};
     }
     struct client_request request = admin_request_prepare(r, WIRE_LEAVE_GROUP, body);
     request.min_version = WITH_MEMBERS;

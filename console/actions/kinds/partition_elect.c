@@ -27,18 +27,6 @@ static void validate(struct action_plan *plan, const struct model *m,
     }
 }
 
-static void add_replicas(char text[TEXT_MAX], const struct model_partition *p, bool in_sync)
-{
-    bool any = false;
-    for (int i = 0; i < p->replica_count; i++) {
-        if (!in_sync || p->replicas[i].in_sync) {
-            text_add(text, "%s%d", any ? "," : "", (int)p->replicas[i].broker);
-            any = true;
-        }
-    }
-    text_add(text, "%s", any || !in_sync ? "" : "empty");
-}
-
 static bool plan_election(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {
@@ -55,9 +43,9 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
     char *object = action_add_detail(plan, "partition");
     text_add(object, "%s-%d, epoch %s, replicas ", safe, (int)p->partition,
              text_number(p->leader_epoch, word));
-    add_replicas(object, p, false);
+    action_brokers_list(object, action_replicas_of(plan, p));
     text_add(object, ", ISR ");
-    add_replicas(object, p, true);
+    action_format_isr(object, p, "empty");
     char *from = action_add_detail(plan, "from");
     action_leader_text(m, p, from);
     text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the current leader");

@@ -742,10 +742,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              text_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
 }
 
-static const char unknown_advice[] =
-    "The reset may have succeeded and will not be retried. Check the group's "
-    "committed offsets.";
-
 const char *reset_offsets_advice(int16_t code)
 {
     switch (code) {
@@ -791,7 +787,8 @@ const struct action_ops action_reset = {
     .kafka_command = kafka_command,
     .send = send_request,
     .done = format_success,
-    .unknown = unknown_advice,
+    .unknown = "The reset may have succeeded and will not be retried. Check the group's committed "
+               "offsets.",
     .undo = undo,
     RESET_OFFSETS_OPS,
 };

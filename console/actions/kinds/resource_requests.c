@@ -67,7 +67,7 @@ void resource_requests_alter_configs(struct admin_request *r, struct cluster_tar
             to->configs.items[i] = (struct incremental_alter_configs_request_config){
                 .name = wire_str(c->key),
                 .config_operation = c->value == NULL ? DELETE : SET,
-                .value = c->value == NULL ? WIRE_STR_NULL : wire_str(c->value)};
+                .value = wire_str(c->value)};
         }
     }
     body->validate_only = r->validate_only;

@@ -2,11 +2,6 @@
 
 enum { NO_START_OFFSET = -1 };
 
-static bool is_sent(const struct action_plan *plan, int row)
-{
-    return action_row_changes(plan, &plan->rows[row]);
-}
-
 static void read_alter_response(struct admin_request *r, const void *body)
 {
     const struct alter_share_group_offsets_response *from = body;
@@ -33,7 +28,7 @@ void share_offsets_alter(struct admin_request *r, const char *group)
         const struct action_row *row = &plan->rows[i];
         struct alter_share_group_offsets_request_partition p = {
             row->partition, row->after == MODEL_NONE ? NO_START_OFFSET : row->after};
-        if (is_sent(plan, i)) {
+        if (action_row_changes(plan, row)) {
             ADMIN_ADD_PARTITION(r, q->topics, topic_name, row->topic, action_rows_of_topic(plan, i),
                                 p);
         }
@@ -52,7 +47,8 @@ static void read_delete_response(struct admin_request *r, const void *body)
     }
     FOR_EACH_ITEM(t, from->responses) {
         for (int row = 0; row < r->plan->row_count; row++) {
-            if (is_sent(r->plan, row) && wire_str_is(t->topic_name, r->plan->rows[row].topic)) {
+            if (action_row_changes(r->plan, &r->plan->rows[row]) &&
+                wire_str_is(t->topic_name, r->plan->rows[row].topic)) {
                 admin_request_add_row_result(r, row, action_map_coordinator_error(t->error_code),
                                              t->error_message);
             }
@@ -68,7 +64,7 @@ void share_offsets_delete(struct admin_request *r, const char *group)
     q->group_id = wire_str(group);
     ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int i = 0; i < plan->row_count; i++) {
-        if (is_sent(plan, i) && strcmp(plan->rows[i].topic, last) != 0) {
+        if (action_row_changes(plan, &plan->rows[i]) && strcmp(plan->rows[i].topic, last) != 0) {
             last = plan->rows[i].topic;
             q->topics.items[q->topics.count++].topic_name = wire_str(last);
         }

@@ -24,12 +24,6 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     return action_spec_set_topic(spec, spec->args[0], text);
 }
 
-static void poll_scope(UNUSED const struct action_spec *spec, struct poll_scope *scope)
-{
-    scope->parts |= 1u << MODEL_LOG_DIRS;
-    scope->current_damage = true;
-}
-
 static bool is_requested(const struct action_spec *spec, const struct damaged_range *r)
 {
     int64_t offset = *(const int64_t *)spec->data;
@@ -331,7 +325,7 @@ const struct action_ops action_skip_damage = {
     .name = "skip-damage",
     .data_size = sizeof(int64_t),
     .parse = parse,
-    .poll_scope = poll_scope,
+    .needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
     .plan = plan_skip,
     .send = send_request,
     .is_fresh = is_fresh,

@@ -5,11 +5,6 @@
 
 extern const struct action_ops action_topic_hold, action_topic_undelete, action_topic_purge;
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
-{
-    return action_spec_set_topic(spec, spec->args[0], text);
-}
-
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
                                  UNUSED struct err_text *text)
@@ -91,15 +86,6 @@ static void send_request(struct admin_request *r, const struct action *a)
     resource_requests_delete_topics(r, &(struct resource_change){.name = a->spec.topic}, 1);
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct delete_topics_response *response = body;
-    if (response->responses.count == 1) {
-        admin_request_set_result(r, response->responses.items[0].error_code,
-                                 response->responses.items[0].error_message);
-    }
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     bool exists = model_find_topic(m, a->spec.topic) != NULL;
@@ -122,11 +108,10 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 
 #define DELETION                                                                                   \
     .name = "topic-delete", .plan = plan_deletion, .kafka_command = kafka_command,                 \
-    .confirm_hint = "y: delete", .send = send_request, .read_response = read_response,             \
-    .verify = verify, .state_label = "topic", .failed = "Deletion failed", .api = "DeleteTopics",  \
-    .undo = undo
+    .confirm_hint = "y: delete", .send = send_request, .verify = verify, .state_label = "topic",   \
+    .failed = "Deletion failed", .api = "DeleteTopics", .undo = undo
 
-const struct action_ops action_topic_delete = {DELETION, .parse = parse,
+const struct action_ops action_topic_delete = {DELETION, .arguments = {action_spec_set_topic},
                                                .resolve = resolve_deletion};
 ACTION_REGISTER(action_topic_delete);
 const struct action_ops action_topic_hold = {DELETION, .query = query};
@@ -236,21 +221,19 @@ static bool verify_purge(const struct action *a, UNUSED const struct model *m, c
 static bool verify_undelete(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_topic *t = model_find_topic(m, a->plan.rows->topic);
-    int online = 0;
     if (t == NULL || !uuid_equal(&t->id, &a->plan.rows->topic_id)) {
         return false;
     }
-    FOR_EACH(p, t->partitions, t->partition_count) {
-        online += p->leader != MODEL_NO_BROKER;
-    }
+    int online = ARRAY_SUM(int, p, t->partitions, t->partition_count, p->leader != MODEL_NO_BROKER);
     text_add(now, "%d of %d partitions online", online, t->partition_count);
     return online == t->partition_count;
 }
 
 #define HELD                                                                                       \
-    .parse = parse, .query = query, .plan = plan_held, .row = format_held, .send = send_held,      \
-    .read_response = send_next_held, .can_validate = true, .state_label = "topic",                 \
-    .failed = "Request failed", .api = "AlterDeletedTopic", .checks_topic_ids = true
+    .arguments = {action_spec_set_topic}, .query = query, .plan = plan_held, .row = format_held,   \
+    .send = send_held, .read_response = send_next_held, .can_validate = true,                      \
+    .state_label = "topic", .failed = "Request failed", .api = "AlterDeletedTopic",                \
+    .checks_topic_ids = true
 
 const struct action_ops action_topic_undelete = {HELD, .name = "topic-undelete",
                                                  .verify = verify_undelete,

@@ -48,7 +48,6 @@ static void header_line(const struct view *v, struct view_head *h)
 const struct view_ops view_contexts = {
     .name = "contexts",
     VIEW_COLUMNS(columns),
-    .parts = 0,
     .load = load,
     .has_problem = has_problem,
     .head = header_line,

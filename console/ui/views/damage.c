@@ -3,19 +3,15 @@
 
 #include "console/ui/views/view.h"
 
-static const struct damaged_range *range_of(const struct row *row)
-{
-    return row->item;
-}
-
 static void style_state(const struct row *row, struct cell *c)
 {
-    c->style = range_of(row)->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL;
+    const struct damaged_range *r = row->item;
+    c->style = r->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL;
 }
 
 static void file_value(const struct row *row, struct cell *c)
 {
-    const struct damaged_range *r = range_of(row);
+    const struct damaged_range *r = row->item;
     const struct model_dir *d = row->owner;
     char *path = TEXT_FORMAT("%s/%s-%d/%020lld.log", d->path, r->topic, (int)r->partition,
                              (long long)r->segment_offset);
@@ -70,7 +66,7 @@ static void head(const struct view *v, struct view_head *h)
 
 static bool is_unrepairable(const struct row *row)
 {
-    return damage_reason(range_of(row)) == MODEL_REASON_UNREPAIRABLE;
+    return damage_reason(row->item) == MODEL_REASON_UNREPAIRABLE;
 }
 
 const struct view_ops view_damage = {

@@ -27,14 +27,12 @@ static void lag_value(const struct row *row, struct cell *c)
 
 static void moving_value(const struct row *row, struct cell *c)
 {
-    char text[TEXT_MAX] = "";
     struct replica_location at = locate(row);
     if (at.future != NULL && at.future == row->item) {
-        text_add(text, "from %s", at.dir != NULL ? at.dir->path : "an offline directory");
+        text_add(c->text, "from %s", at.dir != NULL ? at.dir->path : "an offline directory");
     } else if (at.future != NULL) {
-        text_add(text, "to %s", at.future_dir->path);
+        text_add(c->text, "to %s", at.future_dir->path);
     }
-    cell_text(c, text);
     c->style = at.future != NULL ? STYLE_WARNING : STYLE_NORMAL;
 }
 

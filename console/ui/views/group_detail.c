@@ -35,9 +35,7 @@ static void show_unread(const struct row *row, struct cell *c)
     const struct model_offset *o = offset_of(row);
     if (o != NULL && totals_unread_records(o) > 0) {
         cell_number(c, totals_unread_records(o));
-        cell_text(c, "<=");
-        text_add(c->text, "%lld", (long long)c->number);
-        c->style = STYLE_NOTICE;
+        cell_styled(c, STYLE_NOTICE, TEXT_FORMAT("<=%lld", (long long)c->number));
     }
 }
 

@@ -217,7 +217,6 @@ static void load(struct view *v)
 const struct view_ops view_help = {
     .name = "help",
     VIEW_COLUMNS(columns),
-    .parts = 0,
     .load = load,
     .open = open_section,
 };

@@ -59,9 +59,8 @@ static void add_label(struct cell *c, const char *label, int cells)
     char value[TEXT_MAX];
     cell_group_digits(c);
     text_fit(c->text, MAX(cells, text_cells(c->text)), TEXT_RIGHT, value);
-    c->text[0] = '\0';
     c->numeric = false;
-    text_add(c->text, "%s %s", label, value);
+    text_format(c->text, "%s %s", label, value);
 }
 
 static void leaders_value(const struct row *row, struct cell *c)

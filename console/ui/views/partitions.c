@@ -32,16 +32,7 @@ static void replicas_value(const struct row *row, struct cell *c)
 static void isr_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    const char *comma = "";
-    for (int i = 0; i < p->replica_count; i++) {
-        if (p->replicas[i].in_sync) {
-            text_add(c->text, "%s%d", comma, (int)p->replicas[i].broker);
-            comma = ",";
-        }
-    }
-    if (comma[0] == '\0') {
-        cell_text(c, glyph(GLYPH_NONE));
-    }
+    action_format_isr(c->text, p, glyph(GLYPH_NONE));
     /* Append the eligible leader replicas (KIP-966), as in "1,2; eligible 3". */
     const char *eligible = "; eligible ";
     for (int i = 0; i < p->replica_count; i++) {

@@ -146,8 +146,7 @@ static void principal_value(const struct row *row, struct cell *c)
 
 static void style_permission(const struct row *row, struct cell *c)
 {
-    bool allows = entry_of(row)->acl.permission_type == ACL_ALLOW;
-    c->style = allows ? STYLE_GOOD : STYLE_WARNING;
+    c->style = entry_of(row)->acl.permission_type == ACL_ALLOW ? STYLE_GOOD : STYLE_WARNING;
 }
 
 static void host_value(const struct row *row, struct cell *c)

@@ -39,10 +39,7 @@ static void status_value(const struct row *row, struct cell *c)
 
 static void style_age(const struct row *row, struct cell *c)
 {
-    const struct model_transaction *t = row->item;
-    if (is_overdue(row->owner, t)) {
-        c->style = STYLE_WARNING;
-    }
+    c->style = is_overdue(row->owner, row->item) ? STYLE_WARNING : c->style;
 }
 
 static void elapsed_value(const struct row *row, struct cell *c)

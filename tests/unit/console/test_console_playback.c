@@ -47,7 +47,7 @@ static int start(void **state)
     ui_show(&ui, now);
     ui.now_ms = now->taken_ms;
     model_unref(now);
-    playback_init(&playback, folder);
+    playback = (struct playback){.folder = mem_strdup(folder)};
     return 0;
 }
 
