@@ -308,8 +308,7 @@ static void send_batches(struct record_producer *p)
             continue;
         }
         if (p->client.leaders[i] < 0) {
-            char *why = TEXT_FORMAT("partition %d has no leader", (int)i);
-            fail(p, true, why);
+            fail(p, true, TEXT_FORMAT("partition %d has no leader", (int)i));
         } else {
             send_to_leader(p, p->client.leaders[i]);
         }

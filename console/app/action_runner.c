@@ -116,8 +116,7 @@ static void on_validated(void *ctx, const struct action_response *response)
         err_set(&p->start_error, "cannot validate the change: %s", response->why);
     } else if (!p->validated) {
         err_set(&p->start_error, "the change did not pass the broker's validation: %s: %s",
-                kafka_error_name(response->code),
-                response->message == NULL ? "" : response->message);
+                kafka_error_name(response->code), text_or(response->message, ""));
     }
     finish(p);
 }

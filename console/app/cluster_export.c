@@ -90,7 +90,7 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
 
 static int print_manifest(struct exporter *x, const struct options *o)
 {
-    const char *prefix = o->prefix == NULL ? "" : o->prefix;
+    const char *prefix = text_or(o->prefix, "");
     const struct model *m = model_ref(x->session.model);
     if (m->parts[MODEL_ACLS].state != MODEL_READ) {
         x->gap = MAY_HIDE_TOPICS;

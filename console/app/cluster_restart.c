@@ -38,8 +38,7 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
            text_fit("rack", rack_cells, TEXT_LEFT, TEXT_BUFFER), "state");
     FOR_EACH(node, plan->nodes, plan->node_count) {
         printf("%6d  %-10s  %s  %-10s  %s%s\n", (int)node->id, restart_node_role(node),
-               text_fit(node->rack == NULL ? glyph(GLYPH_NONE) : node->rack, rack_cells, TEXT_LEFT,
-                        TEXT_BUFFER),
+               text_fit(text_or(node->rack, glyph(GLYPH_NONE)), rack_cells, TEXT_LEFT, TEXT_BUFFER),
                restart_step_name(node->step),
                node->host == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(node->host),
                node->id == run->active_controller ? " (active controller)" : "");

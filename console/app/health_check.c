@@ -132,7 +132,7 @@ static enum model_health check(const struct options *o, const struct model *m,
     if (o->check_group != NULL) {
         return check_group(m, o->check_group, summary);
     }
-    text_add(summary, "cluster %s", m->cluster_id == NULL ? glyph(GLYPH_MISSING) : m->cluster_id);
+    text_add(summary, "cluster %s", text_or(m->cluster_id, glyph(GLYPH_MISSING)));
     if (!o->wait_healthy) {
         return confirm_health(o, m, model_evaluate_health(m), summary);
     }

@@ -37,14 +37,13 @@ static void option_text(const struct option_row *row, const char *no_letter, cha
     char letter[8];
     snprintf(letter, sizeof letter, "-%c, ", row->letter);
     snprintf(out, 80, "%s--%s%s%s", row->letter == 0 ? no_letter : letter, row->name,
-             row->value == NULL || row->value[0] == '[' ? "" : " ",
-             row->value == NULL ? "" : row->value);
+             row->value == NULL || row->value[0] == '[' ? "" : " ", text_or(row->value, ""));
 }
 
 static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
 {
     text_format(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
-                c->confirm == NULL ? "" : c->confirm);
+                text_or(c->confirm, ""));
     command_append_aliases(&command_table, c, out);
     return out;
 }
@@ -95,8 +94,7 @@ static void print_paragraph(FILE *to, const char *text)
 static void print_command_help(FILE *to, const struct command *c)
 {
     char help[TEXT_MAX];
-    char *usage = TEXT_FORMAT("Usage: barnabas %s", command_usage(c, help));
-    print_paragraph(to, usage);
+    print_paragraph(to, TEXT_FORMAT("Usage: barnabas %s", command_usage(c, help)));
     if (c->file_synopsis != NULL) {
         fprintf(to, "   or: barnabas %s %s\n", c->name, c->file_synopsis);
     }

@@ -92,7 +92,7 @@ static void refresh(struct multi_cluster_monitor *c)
         const struct monitored_cluster *w = &c->clusters[i];
         c->rows[i] = (struct view_context){
             .name = w->name,
-            .bootstrap = w->target.bootstrap == NULL ? "" : w->target.bootstrap,
+            .bootstrap = text_or(w->target.bootstrap, ""),
             .health = w->completed.verdict,
             .age_ms =
                 w->completed.taken_ms == 0 ? MODEL_UNKNOWN : clock_ms() - w->completed.taken_ms,

@@ -462,7 +462,7 @@ static enum err read_option(int argc, char **argv, struct given_option *out, str
     } else if (result == ':') {
         err_set(text, "--%s needs a value: %s", row->name, row->value);
     } else {
-        *out = (struct given_option){row, optarg == NULL ? "" : optarg, code < FIRST_LONG_OPTION};
+        *out = (struct given_option){row, text_or(optarg, ""), code < FIRST_LONG_OPTION};
         return ERR_NONE;
     }
     return ERR_INVALID;
@@ -609,7 +609,7 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text)
 enum err options_merge_prune(struct options *o, struct err_text *text)
 {
     if (o->prune) {
-        o->words[o->word_count++] = o->prefix == NULL ? "" : o->prefix;
+        o->words[o->word_count++] = text_or(o->prefix, "");
     }
     err_set(text, "--prefix limits --prune, which is not given");
     return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;

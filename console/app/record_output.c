@@ -53,9 +53,8 @@ static void set_field(struct record_output *out, json_t *object, const char *nam
         json_object_set_new(object, TEXT_FORMAT("%s_schema_id", name),
                             json_integer(field->schema_id));
     } else if (!uuid_is_zero(&field->schema_guid)) {
-        char guid[MESSAGE_GUID_BYTES];
         json_object_set_new(object, TEXT_FORMAT("%s_schema_guid", name),
-                            json_string(message_format_guid(&field->schema_guid, guid)));
+                            json_string(message_format_guid(&field->schema_guid, TEXT_BUFFER)));
     }
 }
 
@@ -114,7 +113,7 @@ static void print_csv(struct record_output *out, const struct message *m)
     if (m->value.raw.size >= 0) {
         fprintf(out->to, "%d", (int)m->value.raw.size);
     }
-    fprintf(out->to, ",%d,%s\r\n", (int)m->partition, status == NULL ? "" : status);
+    fprintf(out->to, ",%d,%s\r\n", (int)m->partition, text_or(status, ""));
 }
 
 static void print_row(struct record_output *out, const struct message *m)

@@ -55,7 +55,7 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
     char *path = playback_path(r->folder, source);
     if (path == NULL) {
         return ERR_FAIL(text, ERR_NOT_FOUND, "no recording found in %.300s",
-                        r->folder == NULL ? "the state directory" : r->folder);
+                        text_or(r->folder, "the state directory"));
     }
     enum err e = recording_open(path, &r->recording, text);
     mem_free(path);

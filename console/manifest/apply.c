@@ -240,7 +240,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return rest.already_applied;
 }
 
-const struct action_ops action_apply = {
+ACTION_KIND(action_apply) = {
     .name = "apply",
     .data_size = sizeof(struct apply_spec),
     .parse = parse,
@@ -260,4 +260,3 @@ const struct action_ops action_apply = {
     .undo = undo,
     .checks_topic_ids = true,
 };
-ACTION_REGISTER(action_apply);

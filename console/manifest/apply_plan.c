@@ -318,13 +318,12 @@ static void review_plan(struct planner *pl, int first_acl)
         destructive += data->is_destructive;
         permanent += data->topic != NULL && data->step != APPLY_ALTER_CONFIGS;
     }
-    text_add(action_add_detail(plan, "changes"), "%d, of which %d destructive", plan->row_count,
-             destructive);
+    PLAN_DETAIL(plan, "changes", "%d, of which %d destructive", plan->row_count, destructive);
     static const char limit[] = "new topics and partitions stay, and deleted topics are lost";
     if (permanent == plan->row_count) {
         plan->irreversible = limit;
     } else if (permanent > 0) {
-        text_add(action_add_detail(plan, "undo"), "only in part: %s", limit);
+        PLAN_DETAIL(plan, "undo", "only in part: %s", limit);
     }
     /* A pipeline that always confirms deletions must not thereby confirm a lockout. */
     bool locks_out = alter_security_review_acls(plan, first_acl, pl->model);
@@ -398,7 +397,7 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
         action_warn_hidden_topics(plan, m);
     }
     if (s->wanted.incomplete_line != 0) {
-        text_add(action_add_notice(plan), "The file is an incomplete export.");
+        PLAN_NOTE(plan, "The file is an incomplete export.");
     }
     return true;
 }

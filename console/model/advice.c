@@ -29,8 +29,7 @@ char *advice_name(const char *name, char out[TEXT_MAX])
 {
     LOCAL_BYTES(word);
     advice_quote(&word, name);
-    text_format(out, "%s%s", name[0] == '-' ? "-- " : "", (const char *)word.data);
-    return out;
+    return text_format(out, "%s%s", name[0] == '-' ? "-- " : "", (const char *)word.data);
 }
 
 void advice_add(char out[TEXT_MAX], const char *format, ...)

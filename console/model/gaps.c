@@ -107,7 +107,7 @@ static void check_group(struct search *s, const struct model_group *g)
                           g->offsets_state == MODEL_UNAUTHORIZED ||
                           s->m->parts[MODEL_MEMBERS].is_unsupported;
         add_gap(s, is_refused ? GAP_NOT_CHECKED : GAP_INCOMPLETE, "%s",
-                g->error != NULL ? g->error : "some groups were not read");
+                text_or(g->error, "some groups were not read"));
     }
     for (int i = 0; (s->scope->needs & NEEDS_CLIENTS) == 0 && i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];

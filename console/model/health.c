@@ -267,13 +267,12 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
     }
     if (m->unreachable_ms != 0) {
         const struct health_condition *c = health_condition_of(MODEL_REASON_UNREACHABLE);
-        out[count++] =
-            (struct model_reason){.id = MODEL_REASON_UNREACHABLE,
-                                  .severity = c->severity,
-                                  .since_ms = m->taken_ms,
-                                  .what = c->what,
-                                  .cause = m->unreachable_error == NULL ? "" : m->unreachable_error,
-                                  .advice = c->advice};
+        out[count++] = (struct model_reason){.id = MODEL_REASON_UNREACHABLE,
+                                             .severity = c->severity,
+                                             .since_ms = m->taken_ms,
+                                             .what = c->what,
+                                             .cause = text_or(m->unreachable_error, ""),
+                                             .advice = c->advice};
     }
     bool no_quorum = model_quorum_is_lost(m);
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {

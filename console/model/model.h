@@ -13,6 +13,7 @@
 #pragma once
 
 #include "common/base/uuid.h"
+#include "console/model/text_format.h"
 
 #define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */

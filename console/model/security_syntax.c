@@ -517,7 +517,7 @@ static bool parse_acl(const struct parser *p)
 /* Returns the value for a limit such as "10MB/s" or "50%", or NULL if it is invalid. */
 static const char *parse_limit(const struct parser *p, const struct quota_info *info, char *word)
 {
-    const char *unit = info->unit == NULL ? "/s" : info->unit;
+    const char *unit = text_or(info->unit, "/s");
     char *end = strstr(word, unit);
     int64_t bytes = 0;
     if (end != NULL && strcmp(end, unit) == 0) {

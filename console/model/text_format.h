@@ -68,6 +68,11 @@ char *text_age(int64_t age_ms, char out[TEXT_MAX]);
  * 1000. */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
 
+/* Returns `text`, or `otherwise` if that is NULL. */
+static inline const char *text_or(const char *text, const char *otherwise)
+{
+    return text != NULL ? text : otherwise;
+}
 /* Returns the plural suffix for `count`: "s", or "" for 1. */
 const char *text_plural(int64_t count);
 

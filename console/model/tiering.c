@@ -127,7 +127,7 @@ int64_t tiering_count_failing_partitions(const struct model *m)
  * narrow window cuts off the end of the symptoms. */
 static void add_failure(struct model_cause *cause, const struct tiering_failure *failure)
 {
-    const char *message = failure->message != NULL ? failure->message : "see the broker's log";
+    const char *message = text_or(failure->message, "see the broker's log");
     const char *remedy = strstr(message, "; ");
     cause->since_ms = failure->since_ms;
     text_add(cause->symptoms, "%.*s", remedy != NULL ? (int)(remedy - message) : TEXT_MAX, message);

@@ -30,9 +30,8 @@ static void add_node(struct restart_plan *plan, const struct model *m, int32_t i
 
 static int compare_racks(const struct restart_node *a, const struct restart_node *b)
 {
-    return a->is_broker != b->is_broker
-               ? b->is_broker - a->is_broker
-               : strcmp(a->rack == NULL ? "" : a->rack, b->rack == NULL ? "" : b->rack);
+    return a->is_broker != b->is_broker ? b->is_broker - a->is_broker
+                                        : strcmp(text_or(a->rack, ""), text_or(b->rack, ""));
 }
 
 DEFINE_ORDER(by_rack, struct restart_node, compare_racks(a, b), COMPARE(a->id, b->id));
@@ -77,8 +76,7 @@ enum err restart_plan_select(struct restart_plan *plan, const struct model *m, c
     }
     RETURN_IF_ERROR(outage_select(m, rack, ids, &plan->arena, &selected, text));
     bool is_all = rack == NULL && ids == NULL;
-    plan->cluster_id =
-        arena_strdup_or_null(&plan->arena, m->cluster_id == NULL ? "" : m->cluster_id);
+    plan->cluster_id = arena_strdup_or_null(&plan->arena, text_or(m->cluster_id, ""));
     plan->nodes = arena_array(&plan->arena, (size_t)(m->broker_count + m->quorum.node_count) + 1,
                               sizeof *plan->nodes);
     for (int i = 0; i < m->broker_count; i++) {

@@ -341,8 +341,7 @@ static bool start_process(struct wait *w, int lock_fd)
         return false;
     }
     if (w->run->plan.command == NULL) {
-        restart_report(w->run, node, "restart it now, on %s%s",
-                       node->host == NULL ? "its host" : node->host,
+        restart_report(w->run, node, "restart it now, on %s%s", text_or(node->host, "its host"),
                        node->is_unverified
                            ? ", and leave it stopped for five seconds, so that the quorum notices"
                            : "");

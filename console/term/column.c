@@ -50,8 +50,7 @@ void column_fill(const struct column *column, const struct model *m, const struc
         column->value(row, c);
     }
     if (c->stale_ms > 0) {
-        text_add(c->text, " (%s ago)", TEXT_AGE(c->stale_ms));
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, " (%s ago)", TEXT_AGE(c->stale_ms));
     }
 }
 

@@ -71,6 +71,25 @@ struct column {
         .unit = UNIT_##unit_                                                                       \
     }
 
+/* These define the functions of a column or view from one expression, which may use `row` and its
+ * item `it` of the given type. DEFINE_CELL fills the cell `c`, and DEFINE_STYLE yields its style.
+ */
+#define DEFINE_CELL(name, type, expression)                                                        \
+    static void name(const struct row *row, struct cell *c)                                        \
+    {                                                                                              \
+        UNUSED const type *it = row->item;                                                         \
+        expression;                                                                                \
+    }
+#define DEFINE_STYLE(name, type, expression)    DEFINE_CELL(name, type, c->style = (expression))
+#define DEFINE_ROW_TEST(name, type, expression) ROW_FUNCTION(bool, name, type, expression)
+#define DEFINE_ROW_ITEM(name, type, expression) ROW_FUNCTION(const void *, name, type, expression)
+#define ROW_FUNCTION(result, name, type, expression)                                               \
+    static result name(const struct row *row)                                                      \
+    {                                                                                              \
+        UNUSED const type *it = row->item;                                                         \
+        return expression;                                                                         \
+    }
+
 /* Looks up the column's field and heading. */
 struct column column_bind(struct column column);
 /* Fills an empty cell of a bound column. `m` is the snapshot of the row. */
@@ -194,6 +213,8 @@ void table_get_cell(const struct table *t, int column, const struct row *row, st
 void cell_value(struct cell *c, enum field_unit unit, struct field_value value);
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
 void cell_styled(struct cell *c, enum style style, const char *text);
+/* Appends printf-style text, and sets the style of the whole cell. */
+#define CELL_ADD(c, style_, ...) (text_add((c)->text, __VA_ARGS__), (void)((c)->style = (style_)))
 void cell_sort_by(struct cell *c, int64_t number); /* Leaves the text as it is. */
 void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */

@@ -84,7 +84,7 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
         const char *hint = a->spec.ops->confirm_hint;
-        text_add(last, "%s   Any other key: cancel", hint != NULL ? hint : "y: apply");
+        text_add(last, "%s   Any other key: cancel", text_or(hint, "y: apply"));
     }
 }
 

@@ -275,8 +275,7 @@ static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
     if (input == INPUT_FILTER) {
         command_open_prompt(ui, "search ");
     } else if (input == INPUT_REPLAY) {
-        char *line = TEXT_FORMAT("topic copy %s ", list->query.topic);
-        command_open_prompt(ui, line);
+        command_open_prompt(ui, TEXT_FORMAT("topic copy %s ", list->query.topic));
     } else if (input == INPUT_CANCEL) {
         list->cancelled = !list->report.finished;
     } else if (input == INPUT_REFRESH) {

@@ -20,7 +20,7 @@ static void add_cluster_name(const struct ui *ui, char out[TEXT_MAX])
 {
     if (ui->model == NULL && ui->recorded != NULL) {
         const char *id = ui->recorded->cluster_id;
-        text_add(out, "cluster %.22s", id == NULL ? glyph(GLYPH_MISSING) : id);
+        text_add(out, "cluster %.22s", text_or(id, glyph(GLYPH_MISSING)));
     } else if (ui->context != NULL) {
         text_add(out, "cluster %s", ui->context);
     } else {
@@ -171,9 +171,9 @@ static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
             text_add(out, " (+%d more)", ui->problem_count - 1);
         }
     } else if (ui->worst_cause[0] != '\0') {
-        text_add(out, "%d problem%s", ui->problem_count, ui->problem_count == 1 ? "" : "s");
+        text_add(out, "%d problem%s", ui->problem_count, text_plural(ui->problem_count));
     } else if (ui->notice_count > 0) {
-        text_add(out, "%d notice%s", ui->notice_count, ui->notice_count == 1 ? "" : "s");
+        text_add(out, "%d notice%s", ui->notice_count, text_plural(ui->notice_count));
         return STYLE_NOTICE;
     }
     return view_severity_style(displayed_health(ui));
@@ -413,12 +413,11 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
         available -= b->hint >= KEYS_HINT_ALWAYS ? hint_cells(b) : 0;
     }
     for (const struct key_binding *b = next_hint(v, NULL); b != NULL; b = next_hint(v, b)) {
-        char name[16];
         if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > available) {
             available = 0;
             continue;
         }
-        at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], name));
+        at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], TEXT_BUFFER));
         at = screen_put(s, row, at + 1, STYLE_NORMAL, b->label) + 2;
     }
 }

@@ -152,9 +152,8 @@ void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
     int gap = 1 + MIN(p.spare_cells / count_tabs(ui), 2);
     int at = p.first == 0 ? 1 : draw_link(s, row, 1, "<", p.first - 1) + 1;
     for (int i = p.first; i < p.end; i++, at += gap) {
-        char key[16];
         int start = at;
-        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
+        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), TEXT_BUFFER));
         at = screen_put(s, row, at + 1, STYLE_NORMAL, p.labels[i]);
         if (i == active) {
             screen_restyle(s, row, start - 1, at - start + 2, STYLE_SELECTED);

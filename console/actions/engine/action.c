@@ -70,7 +70,7 @@ static bool has_active_controller(const struct model *m)
 
 static const char *cluster_id_of(const struct model *m)
 {
-    return m->cluster_id == NULL ? "" : m->cluster_id;
+    return text_or(m->cluster_id, "");
 }
 
 static bool is_awaited(const struct model *m, enum model_part_id part)
@@ -112,9 +112,8 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
                 entry->id);
         return false;
     }
-    text_add(action_add_detail(plan, "cluster"), "%s at %s",
-             m->cluster_id == NULL ? "(no cluster id)" : TEXT_SAFE(m->cluster_id),
-             TEXT_SAFE(a->bootstrap));
+    PLAN_DETAIL(plan, "cluster", "%s at %s", TEXT_SAFE(text_or(m->cluster_id, "(no cluster id)")),
+                TEXT_SAFE(a->bootstrap));
 
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
@@ -131,7 +130,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     if (a->query != NULL && a->query->server != NULL) {
-        text_add(action_add_detail(plan, "server"), "%s", TEXT_SAFE(a->query->server));
+        PLAN_DETAIL(plan, "server", "%s", TEXT_SAFE(a->query->server));
     }
     plan->previewed = previewed;
     bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
@@ -221,10 +220,10 @@ void action_offer_resume(struct action *a, struct journal_entry *entry, const st
     a->preview_id = ++preview_count;
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", TEXT_SAFE(entry->title));
-    text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id, TEXT_SAFE(entry->user));
+    PLAN_DETAIL(&a->plan, "action", "%s, by %s", entry->id, TEXT_SAFE(entry->user));
     const char *progress = journal_entry_format_progress(entry, m, TEXT_BUFFER);
     if (progress[0] != '\0') {
-        text_add(action_add_detail(&a->plan, "done"), "%s", progress);
+        PLAN_DETAIL(&a->plan, "done", "%s", progress);
     }
 }
 

@@ -117,6 +117,12 @@ struct action_ops {
 #define ACTION_REGISTER(ops)                                                                       \
     static const struct action_ops *const ops##_registration                                       \
         __attribute__((used, retain, section("action_kinds"))) = &(ops)
+/* Starts the definition of a public table, and registers it. A table that is declared earlier in
+ * its file uses ACTION_REGISTER instead. */
+#define ACTION_KIND(ops)                                                                           \
+    extern const struct action_ops ops;                                                            \
+    ACTION_REGISTER(ops);                                                                          \
+    const struct action_ops ops
 /* The bounds of that section. They are weak because a program may have no kinds. */
 extern const struct action_ops *const action_kinds_begin[] __asm__("__start_action_kinds")
     __attribute__((weak));
@@ -158,8 +164,14 @@ const struct model_partition *action_find_partition(const struct action_spec *sp
                                                     const struct model *m, struct err_text *text);
 const struct model_broker *action_find_broker(const struct action_spec *spec, const struct model *m,
                                               struct err_text *text);
+/* These state the verdict on a plan, and append its printf-style explanation to the notice. */
+#define PLAN_WAIT(plan, ...)  ((plan)->pending = true, text_add((plan)->notice, __VA_ARGS__))
+#define PLAN_ALLOW(plan, ...) ((plan)->possible = true, text_add((plan)->notice, __VA_ARGS__))
+#define PLAN_NOTHING_TO_DO(plan, ...)                                                              \
+    ((plan)->already_applied = true, text_add((plan)->notice, "Nothing to do: " __VA_ARGS__))
 /* Returns plan->notice, ready for another sentence. */
 char *action_add_notice(struct action_plan *plan);
+#define PLAN_NOTE(plan, ...) text_add(action_add_notice(plan), __VA_ARGS__)
 /* Warns that a plan for all partitions of a broker lacks those that the user may not describe. */
 void action_warn_hidden_topics(struct action_plan *plan, const struct model *m);
 /* Describes the topic in `now`. Returns true if it has `count` partitions, or any if that is -1. */
@@ -174,6 +186,7 @@ void action_poll_group(const struct action_spec *spec, struct poll_scope *scope)
 const char *action_awaited_node(const struct action *a);
 /* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_detail(struct action_plan *plan, const char *label);
+#define PLAN_DETAIL(plan, label, ...) text_add(action_add_detail(plan, label), __VA_ARGS__)
 /* Formats a broker as "3@host:9092", sanitized for display. */
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 /* Appends the partition's leader, or a note that the partition is offline. */

@@ -46,6 +46,10 @@ struct admin_request {
     void *ctx;
 };
 
+/* Declares `name` as a pointer to a new request body with the schema's defaults. */
+#define ADMIN_BODY(r, type, name)                                                                  \
+    struct type *name = arena_alloc(&(r)->arena, sizeof *name);                                    \
+    wire_defaults(&wire_##type, name)
 /* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */
 #define ADMIN_ARRAY(r, array, size) ITEMS_NEW(&(r)->arena, array, size)
 

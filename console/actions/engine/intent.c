@@ -35,10 +35,10 @@ void intent_set_maintenance(struct action_plan *plan, const struct model *m, int
         intent_add_request(plan, (struct action_healing){is_set ? HEALING_BEGIN_MAINTENANCE
                                                                 : HEALING_END_MAINTENANCE,
                                                          .broker = broker});
-        text_add(action_add_detail(plan, "healing"),
-                 is_set ? "marks broker %d as in maintenance, so that it is not rebuilt"
-                        : "ends the maintenance of broker %d",
-                 (int)broker);
+        PLAN_DETAIL(plan, "healing",
+                    is_set ? "marks broker %d as in maintenance, so that it is not rebuilt"
+                           : "ends the maintenance of broker %d",
+                    (int)broker);
     }
 }
 

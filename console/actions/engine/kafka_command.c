@@ -37,7 +37,7 @@ static void add_replicas(struct bytes *json, const struct action_row *row, struc
             path = move->broker != b.ids[i] ? path : rollback ? move->from : move->to;
         }
         bytes_printf(json, "%s\"", i == 0 ? "],\"log_dirs\":[" : ",");
-        for (const char *c = path == NULL ? "any" : path; *c != '\0'; c++) {
+        for (const char *c = text_or(path, "any"); *c != '\0'; c++) {
             bytes_printf(json,
                          (unsigned char)*c < ' ' || *c == '"' || *c == '\\' ? "\\u%04x" : "%c", *c);
         }

@@ -38,8 +38,7 @@ static void add_reassignment(struct admin_request *r,
 static void send_reassignments(struct admin_request *r)
 {
     r->read_response = read_reassignments;
-    struct alter_partition_reassignments_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_alter_partition_reassignments_request, body);
+    ADMIN_BODY(r, alter_partition_reassignments_request, body);
     body->timeout_ms = ADMIN_TIMEOUT_MS;
     ITEMS_RESERVE(&r->arena, body->topics, r->batch.to - r->batch.from);
     for (int i = r->batch.from; i < r->batch.to; i++) {
@@ -73,8 +72,7 @@ static void read_elections(struct admin_request *r, const void *body)
 static void send_elections(struct admin_request *r)
 {
     r->read_response = read_elections;
-    struct elect_leaders_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_elect_leaders_request, body);
+    ADMIN_BODY(r, elect_leaders_request, body);
     body->election_type = r->plan->unclean ? UNCLEAN : PREFERRED;
     body->timeout_ms = ADMIN_TIMEOUT_MS;
     ITEMS_RESERVE(&r->arena, body->topic_partitions, r->batch.to - r->batch.from);

@@ -165,12 +165,11 @@ const struct model_topic *action_find_topic(struct action_plan *plan,
                                             const struct action_spec *spec, const struct model *m,
                                             struct err_text *text)
 {
-    char id[UUID_TEXT_BYTES];
     const struct model_topic *t = model_find_topic(m, spec->topic);
     if (t == NULL) {
         err_set(text, "topic %.249s does not exist", spec->topic);
     } else {
-        text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, id), t->partition_count);
+        text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, TEXT_BUFFER), t->partition_count);
     }
     return t;
 }
@@ -204,8 +203,7 @@ char *action_add_notice(struct action_plan *plan)
 void action_warn_hidden_topics(struct action_plan *plan, const struct model *m)
 {
     if (m->security.restricted) {
-        text_add(action_add_notice(plan),
-                 "The plan omits any topics that ACLs hide from this user.");
+        PLAN_NOTE(plan, "The plan omits any topics that ACLs hide from this user.");
     }
 }
 
@@ -392,7 +390,7 @@ void action_set_missing_group_error(const struct model *m, const char *group, st
         err_set(text, "group %.249s does not exist", TEXT_SAFE(group));
     } else {
         err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
-                groups->error == NULL ? "" : TEXT_SAFE(groups->error));
+                TEXT_SAFE(text_or(groups->error, "")));
     }
 }
 

@@ -96,8 +96,7 @@ void throttle_warn_down_brokers(struct action_plan *plan, const struct model *m)
         }
     }
     if (ids[0] != '\0') {
-        text_add(action_add_notice(plan), "Brokers that are down keep their current throttle: %s.",
-                 ids);
+        PLAN_NOTE(plan, "Brokers that are down keep their current throttle: %s.", ids);
     }
 }
 

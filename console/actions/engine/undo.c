@@ -33,8 +33,8 @@ static bool restores(struct action_plan *plan, const struct action_row *original
     bool untouched = config_value_equal(current, set);
     if (!untouched) {
         action_leave_out(plan, original->topic, original->partition,
-                         "it has changed since, from %.150s to %.150s",
-                         set == NULL ? "not set" : set, current == NULL ? "not set" : current);
+                         "it has changed since, from %.150s to %.150s", text_or(set, "not set"),
+                         text_or(current, "not set"));
     }
     return untouched;
 }
@@ -65,8 +65,7 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     }
     if (spec->undo && plan->row_count == 0 && plan->healing == NULL && !plan->pending &&
         plan->notice[0] == '\0') {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: everything already has its old value.");
+        PLAN_NOTHING_TO_DO(plan, "everything already has its old value.");
     }
     if (count == 0 || plan->pending) {
         return;
@@ -77,8 +76,8 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
                     spec->undo ? "restore" : "change", count, text_plural(count),
                     text_plural(count));
     } else if (plan->possible) {
-        text_add(action_add_notice(plan), "%d object%s will be left out; see the reason%s above.",
-                 count, text_plural(count), text_plural(count));
+        PLAN_NOTE(plan, "%d object%s will be left out; see the reason%s above.", count,
+                  text_plural(count), text_plural(count));
     }
 }
 

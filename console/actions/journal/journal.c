@@ -321,7 +321,7 @@ static void write_syslog(const struct journal *l, const struct action *a, int le
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
            a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
            TEXT_SAFE(a->cluster_id), user_name(TEXT_BUFFER), ssh == NULL ? "" : " from ",
-           ssh == NULL ? "" : ssh, event);
+           text_or(ssh, ""), event);
 }
 
 enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text)
@@ -346,8 +346,7 @@ static enum err audit_without_plan(const struct journal *l, json_t *change, cons
     journal_set(o, "result", json_text_encode(result));
     RETURN_IF_ERROR(append_audit(l, o, text));
     syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", TEXT_SAFE(title),
-           TEXT_SAFE(cluster_id == NULL ? "" : cluster_id), user_name(TEXT_BUFFER),
-           result == NULL ? "sending" : result);
+           TEXT_SAFE(text_or(cluster_id, "")), user_name(TEXT_BUFFER), text_or(result, "sending"));
     return ERR_NONE;
 }
 

@@ -286,7 +286,7 @@ static const char *text_or_null(struct arena *a, const json_t *o, const char *na
 static const char *string_of(struct arena *a, const json_t *o, const char *name)
 {
     const char *s = text_or_null(a, o, name);
-    return s == NULL ? "" : s;
+    return text_or(s, "");
 }
 
 static int64_t number_of(const json_t *o, const char *name)

@@ -72,9 +72,10 @@ static void plan_markers(struct action_plan *plan, const struct model *m,
         row->topic_id = part->topic->id;
         row->data = arena_dup(&plan->arena, &step, sizeof step);
     }
-    text_add(action_add_detail(plan, "status"), "hanging: %s",
-             t->coordinator == MODEL_NO_BROKER ? "no coordinator knows this producer"
-                                               : "its coordinator does not own these partitions");
+    PLAN_DETAIL(plan, "status", "hanging: %s",
+                t->coordinator == MODEL_NO_BROKER
+                    ? "no coordinator knows this producer"
+                    : "its coordinator does not own these partitions");
     text_add(plan->notice, "read_committed consumers will never receive its records.%s",
              fence ? " The producer could still write to it, so it is fenced first: it loses any "
                      "current transaction and must restart."
@@ -87,8 +88,7 @@ static void plan_fence(struct action_plan *plan, const struct model_transaction 
     add_fence(plan, t);
     text_add(plan->fingerprint, ", epoch %lld, start %lld", (long long)t->producer_epoch,
              (long long)t->started_ms);
-    text_add(action_add_detail(plan, "status"), "open, not hanging: coordinator %d owns it",
-             (int)t->coordinator);
+    PLAN_DETAIL(plan, "status", "open, not hanging: coordinator %d owns it", (int)t->coordinator);
     transaction_list_partitions(t, partitions);
     text_sanitize(partitions, action_add_detail(plan, "partitions"));
     text_add(plan->notice,
@@ -106,21 +106,20 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
     text_add(plan->title, "Abort transaction %s", text_sanitize(name, safe));
     if (part->read_ms == 0 ||
         (t != NULL && transaction_count_partitions(t, TRANSACTION_SUSPECT) > 0)) {
-        plan->pending = true;
-        text_add(plan->notice, "Checking whether the transaction is hanging.");
+        PLAN_WAIT(plan, "Checking whether the transaction is hanging.");
         return true;
     }
     if (t == NULL) {
         return ERR_FAIL(text, false, "transaction %.200s: %s", safe,
-                        part->error != NULL ? part->error : "not found");
+                        text_or(part->error, "not found"));
     }
     action_resource_begin(plan, t->partition_count + 1);
-    text_add(action_add_detail(plan, "producer"), "%lld", (long long)t->producer_id);
+    PLAN_DETAIL(plan, "producer", "%lld", (long long)t->producer_id);
     if (t->status == TRANSACTION_HANGING) {
         plan_markers(plan, m, t);
     } else if (t->doubt != NULL || !model_known(t->producer_epoch)) {
         text_add(plan->notice, "Cannot abort: the transaction may still commit, and %s.",
-                 t->doubt != NULL ? t->doubt : "its coordinator did not describe it");
+                 text_or(t->doubt, "its coordinator did not describe it"));
     } else if (strcmp(t->state, "Ongoing") == 0) {
         plan_fence(plan, t);
     } else {
@@ -301,7 +300,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
            (t->status == TRANSACTION_OWNED && a->result == ACTION_DONE);
 }
 
-const struct action_ops action_abort_transaction = {
+ACTION_KIND(action_abort_transaction) = {
     .name = "abort-transaction",
     .extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .parse = parse,
@@ -321,4 +320,3 @@ const struct action_ops action_abort_transaction = {
     .verify = verify,
     .irreversible = "an aborted transaction cannot be committed",
 };
-ACTION_REGISTER(action_abort_transaction);

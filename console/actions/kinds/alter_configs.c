@@ -158,8 +158,8 @@ static bool may_delete_records(const char *key, const char *from, const char *to
     /* Strip the "log." prefix, so that broker configs match their topic-level names. */
     key += strncmp(key, "log.", 4) == 0 ? 4 : 0;
     if (strcmp(key, "cleanup.policy") == 0) {
-        from = from == NULL ? "" : from;
-        to = to == NULL ? "compact,delete" : to;
+        from = text_or(from, "");
+        to = text_or(to, "compact,delete");
         return adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
     }
     if (strcmp(key, "remote.storage.enable") == 0) {
@@ -167,8 +167,7 @@ static bool may_delete_records(const char *key, const char *from, const char *to
     }
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
         if (strcmp(key, bounds[i]) == 0) {
-            return retention_limit(to == NULL ? "0" : to) <
-                   retention_limit(from == NULL ? "-1" : from);
+            return retention_limit(text_or(to, "0")) < retention_limit(text_or(from, "-1"));
         }
     }
     return false;
@@ -198,8 +197,7 @@ static void add_inherited_values(struct action_plan *plan, struct action_row *ro
                                  struct config_row *data, const struct model_setting *now)
 {
     if (row->from_text == NULL) {
-        data->inherited_before =
-            inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
+        data->inherited_before = inherited(plan, now->value, text_or(now->source, "inherited"));
     }
     if (row->to_text == NULL) {
         data->inherited_after =
@@ -421,7 +419,7 @@ static bool derive_cordon(struct config_change *change, struct arena *arena,
         return false;
     }
     /* The setting is consulted too, because an offline directory is never flagged as cordoned. */
-    const char *current = arena_printf(arena, ",%s,", now->value == NULL ? "" : now->value);
+    const char *current = arena_printf(arena, ",%s,", text_or(now->value, ""));
     const char *list = all && c->cordons ? "*" : "";
     for (int i = 0; !all && i < b->dir_count; i++) {
         const struct model_dir *d = &b->dirs[i];
@@ -480,12 +478,12 @@ static void warn_dead_letter_topic(const struct planner *pl)
 {
     const char *topic = dead_letter_topic(pl->spec);
     if (topic != NULL) {
-        text_add(action_add_notice(pl->plan),
-                 "%sDead letters are dropped unless the topic has "
-                 "errors.deadletterqueue.group.enable=true and the brokers' name prefix (dlq. by "
-                 "default).",
-                 model_find_topic(pl->model, topic) == NULL ? "The topic does not exist yet. "
-                                                            : "");
+        PLAN_NOTE(pl->plan,
+                  "%sDead letters are dropped unless the topic has "
+                  "errors.deadletterqueue.group.enable=true and the brokers' name prefix (dlq. by "
+                  "default).",
+                  model_find_topic(pl->model, topic) == NULL ? "The topic does not exist yet. "
+                                                             : "");
     }
 }
 
@@ -497,13 +495,12 @@ static void add_warnings(const struct planner *pl, const char *name)
         text_add(plan->notice, "This change may permanently delete existing records.");
     }
     if (pl->removes_unlisted) {
-        text_add(action_add_notice(plan),
-                 "The broker does not list one of these configs; check its spelling.");
+        PLAN_NOTE(plan, "The broker does not list one of these configs; check its spelling.");
         plan->irreversible = "the broker did not report the old value";
     }
     if (pl->barnabasd_config != NULL) {
-        text_add(action_add_notice(plan), "Only barnabasd has %s; Apache Kafka brokers ignore it.",
-                 pl->barnabasd_config);
+        PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
+                  pl->barnabasd_config);
     }
     if (pl->loses_data || pl->removes_unlisted) {
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
@@ -554,8 +551,7 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
     } else if (pl.blocker != NULL) {
         text_add(plan->notice, "Cannot alter configs: %s.", pl.blocker);
     } else if (plan->change_count == 0) {
-        text_add(plan->notice, "Nothing to do: the configs already have these values.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "the configs already have these values.");
     } else if (config_list_check_tiering(list, m, plan)) {
         plan->possible = true;
         add_warnings(&pl, name);
@@ -597,8 +593,8 @@ static void add_readable_value(char out[TEXT_MAX], const char *key, const char *
 static void add_value(char out[TEXT_MAX], const char *key, const char *value, const char *otherwise)
 {
     value = value == NULL ? otherwise : value;
-    text_add(out, "%s", value == NULL ? "not set" : TEXT_SAFE(value));
-    add_readable_value(out, key, value == NULL ? "" : value);
+    text_add(out, "%s", TEXT_SAFE(text_or(value, "not set")));
+    add_readable_value(out, key, text_or(value, ""));
 }
 
 static void format_row(const struct action_row *r, char out[TEXT_MAX])
@@ -607,8 +603,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
     add_value(out, data->change.key, r->from_text, data->inherited_before);
     text_add(out, " -> ");
     add_value(out, data->change.key, r->to_text, data->inherited_after);
-    text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ",
-             r->skip_reason == NULL ? "" : r->skip_reason);
+    text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ", text_or(r->skip_reason, ""));
 }
 
 struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
@@ -638,7 +633,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
             s == NULL ? NULL : own_value(&a->spec, model_find_setting(s, data->change.key));
         if (!has_pattern(&a->spec)) {
             text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
-                     value == NULL ? "not set" : TEXT_SAFE(value));
+                     TEXT_SAFE(text_or(value, "not set")));
         }
         matching += s != NULL && str_equal(value, row->to_text);
     }

@@ -66,7 +66,7 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
     if (m->healing == NULL) {
         const char *why = m->parts[MODEL_HEALING].error;
         return ERR_FAIL(text, false, "self-healing is not available: %.300s",
-                        why != NULL ? why : "--standard-apis is set");
+                        text_or(why, "--standard-apis is set"));
     }
     if (request.operation <= HEALING_CANCEL && g == NULL) {
         return ERR_FAIL(text, false,
@@ -78,7 +78,7 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
         model_goal_progress(g, action_add_detail(plan, "progress"));
         request.rate = request.rate > 0 ? request.rate : intent_own_rate(m, g);
     }
-    text_add(action_add_detail(plan, "effect"), "%s", effects[request.operation]);
+    PLAN_DETAIL(plan, "effect", "%s", effects[request.operation]);
     plan->volatile_rows = true;
     /* Another state can hide a pause. */
     plan->already_applied = request.operation > HEALING_CANCEL &&

@@ -136,7 +136,7 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
             wanted->quota == NULL || ARRAY_ANY(row, plan->rows, plan->row_count,
                                                str_equal(entry_of(row)->quota, wanted->quota));
         if (!exists) {
-            text_add(action_add_notice(plan), "%s is not set.", wanted->quota);
+            PLAN_NOTE(plan, "%s is not set.", wanted->quota);
         }
     }
     /* A mistyped revocation must not look like a success. */
@@ -150,7 +150,7 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
 static void warn(struct action_plan *plan, const char *sentence)
 {
     if (strstr(plan->notice, sentence) == NULL) {
-        text_add(action_add_notice(plan), "%s", sentence);
+        PLAN_NOTE(plan, "%s", sentence);
     }
 }
 
@@ -289,7 +289,7 @@ static void review_quotas(struct action_plan *plan, UNUSED const struct model *m
 static void review_policies(struct action_plan *plan, const struct model *m)
 {
     if (m->security.policy_warning != NULL) {
-        text_add(action_add_notice(plan), "Note: %s.", TEXT_SAFE(m->security.policy_warning));
+        PLAN_NOTE(plan, "Note: %s.", TEXT_SAFE(m->security.policy_warning));
     }
 }
 
@@ -366,8 +366,7 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(why));
     } else if (m->parts[info->part].state != MODEL_READ ||
                (preview != NULL && !preview->is_requested)) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the list of %ss.", info->noun);
+        PLAN_WAIT(plan, "Waiting for the list of %ss.", info->noun);
     } else if (preview != NULL && preview->error != NULL) {
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(preview->error));
         return true;
@@ -376,8 +375,7 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
         plan->row_count = plan->change_count = 0;
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(error.text));
     } else if (plan->change_count == 0) {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: the %ss are already as requested.", info->noun);
+        PLAN_NOTHING_TO_DO(plan, "the %ss are already as requested.", info->noun);
     } else {
         plan->possible = true;
         kinds[kind_of(spec)].review(plan, m);

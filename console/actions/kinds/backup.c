@@ -139,8 +139,8 @@ static bool plan_topic(struct action_plan *plan, const struct catalog *c, const 
                    (uuid_equal(&earlier->source_id, &t->is.topic_id) ||
                     (live != NULL && uuid_equal(&live->id, &t->is.topic_id)));
     if (!repeats && t + 1 < c->topics.items + c->topics.count && strcmp(t[1].name, t->name) == 0) {
-        text_add(action_add_notice(plan), "The id %s selects an older topic named %s.",
-                 uuid_format(&t[1].is.topic_id, TEXT_BUFFER), TEXT_SAFE(t->name));
+        PLAN_NOTE(plan, "The id %s selects an older topic named %s.",
+                  uuid_format(&t[1].is.topic_id, TEXT_BUFFER), TEXT_SAFE(t->name));
     }
     if (!repeats && live != NULL) {
         action_leave_out(plan, name, -1, "the topic exists; choose another name with --as");
@@ -211,22 +211,22 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
                         "quotas yourself, and omit --acls and --quotas");
     }
     text_add(plan->title, "Restore %d topic%s", topics, text_plural(topics));
-    text_add(action_add_detail(plan, "source"), "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
-             catalog_format_cluster(c->source, TEXT_BUFFER));
-    text_add(action_add_detail(plan, "groups"), "%s",
-             c->options.skips_groups || c->source->group_count == 0
-                 ? "no offsets are restored"
-                 : "resume at their offsets of that time, or at the restored end");
-    text_add(action_add_detail(plan, "retention"),
-             "applies at once; add retention.ms=-1 to keep records that have expired since");
+    PLAN_DETAIL(plan, "source", "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
+                catalog_format_cluster(c->source, TEXT_BUFFER));
+    PLAN_DETAIL(plan, "groups", "%s",
+                c->options.skips_groups || c->source->group_count == 0
+                    ? "no offsets are restored"
+                    : "resume at their offsets of that time, or at the restored end");
+    PLAN_DETAIL(plan, "retention",
+                "applies at once; add retention.ms=-1 to keep records that have expired since");
     char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
     FOR_EACH_ITEM(config, s->configs) {
         text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
         tiers = strcmp(config->key, "remote.storage.enable") == 0 ? config->value : tiers;
     }
     if (c->problems.count > 0) {
-        text_add(action_add_detail(plan, "problem"), "1 of %d: %s", c->problems.count,
-                 TEXT_SAFE(c->problems.items[0]));
+        PLAN_DETAIL(plan, "problem", "1 of %d: %s", c->problems.count,
+                    TEXT_SAFE(c->problems.items[0]));
     }
     if (!begin_plan(plan, spec, m, rows)) {
         return true;
@@ -237,12 +237,12 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
                    (tiers == NULL || strcasecmp(tiers, "true") == 0);
     }
     if (borrows) {
-        text_add(action_add_detail(plan, "depends on"),
-                 "the source's objects, which tiered topics borrow until `backup take-over`");
+        PLAN_DETAIL(plan, "depends on",
+                    "the source's objects, which tiered topics borrow until `backup take-over`");
     }
     if (c->clusters.count > 1 && c->options.cluster_id == NULL) {
-        text_add(action_add_notice(plan),
-                 "The prefix also has this cluster's own backup, which --source-cluster selects.");
+        PLAN_NOTE(plan,
+                  "The prefix also has this cluster's own backup, which --source-cluster selects.");
     }
     plan->possible = plan->row_count > 0 && plan->rows[plan->row_count - 1].detail != NULL;
     plan->already_applied = !plan->possible; /* The engine then reports what was left out. */
@@ -447,10 +447,9 @@ const struct action_ops action_backup_restore = {FOLLOWED,
                                                  .irreversible =
                                                      "remove a restored topic with `topic delete`"};
 ACTION_REGISTER(action_backup_restore);
-const struct action_ops action_backup_take_over = {
-    FOLLOWED, .name = "backup-take-over", .plan = plan_take_over, .api = "TakeOverTopic",
-    .irreversible = "the copies replace the borrowed segments"};
-ACTION_REGISTER(action_backup_take_over);
+ACTION_KIND(action_backup_take_over) = {FOLLOWED, .name = "backup-take-over",
+                                        .plan = plan_take_over, .api = "TakeOverTopic",
+                                        .irreversible = "the copies replace the borrowed segments"};
 
 /* Sets q->data to a description of the prefix's owner, if it has one. */
 static void read_owner(struct action_query *q, const void *response, void *item)
@@ -483,7 +482,7 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
-    text_add(action_add_detail(plan, "owner"), "%s", owner);
+    PLAN_DETAIL(plan, "owner", "%s", owner);
     text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
     plan->possible = plan->volatile_rows = true;
@@ -506,7 +505,7 @@ static bool verify_claim(const struct action *a, UNUSED const struct model *m, c
     return !is_foreign;
 }
 
-const struct action_ops action_backup_claim = {
+ACTION_KIND(action_backup_claim) = {
     .name = "backup-claim",
     .query = query_owner,
     .reads_store = true,
@@ -517,4 +516,3 @@ const struct action_ops action_backup_claim = {
     .failed = "Claim failed",
     .api = "ClaimPrefix",
     .irreversible = "run `backup claim` in the other cluster instead"};
-ACTION_REGISTER(action_backup_claim);

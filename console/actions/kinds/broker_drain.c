@@ -22,9 +22,8 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_drain = {.name = "drain",
-                                        .arguments = {action_spec_set_broker},
-                                        .plan = plan_drain,
-                                        .empties_broker = true,
-                                        REBALANCE_OPS};
-ACTION_REGISTER(action_drain);
+ACTION_KIND(action_drain) = {.name = "drain",
+                             .arguments = {action_spec_set_broker},
+                             .plan = plan_drain,
+                             .empties_broker = true,
+                             REBALANCE_OPS};

@@ -127,9 +127,9 @@ static void describe_changes(struct action_plan *plan)
         led += plan->rows[i].before != plan->rows[i].after;
         ordered += action_row_needs(plan, &plan->rows[i], ACTION_PHASE_REPLICAS);
     }
-    text_add(action_add_detail(plan, "partitions"),
-             "%d to reorder, %d to change leader, %d skipped; no data is copied", ordered, led,
-             plan->row_count - plan->change_count);
+    PLAN_DETAIL(plan, "partitions",
+                "%d to reorder, %d to change leader, %d skipped; no data is copied", ordered, led,
+                plan->row_count - plan->change_count);
 }
 
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
@@ -150,10 +150,8 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     describe_changes(plan);
     plan->possible = plan->change_count > 0;
     if (plan->row_count == 0) {
-        text_add(
-            plan->notice,
-            "Nothing to do: the broker is not the current or preferred leader of any partition.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan,
+                           "the broker is not the current or preferred leader of any partition.");
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Cannot evacuate any partition; see the reasons above.");
     } else if (plan->change_count < plan->row_count) {
@@ -183,7 +181,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return leads == a->plan.row_count - a->plan.change_count;
 }
 
-const struct action_ops action_evacuate = {
+ACTION_KIND(action_evacuate) = {
     .name = "evacuate",
     .arguments = {action_spec_set_broker},
     .plan = plan_evacuation,
@@ -195,4 +193,3 @@ const struct action_ops action_evacuate = {
     .failed = "Evacuation failed",
     PARTITION_REPLAY_OPS,
 };
-ACTION_REGISTER(action_evacuate);

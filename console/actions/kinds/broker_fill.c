@@ -25,6 +25,5 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_spread = {
+ACTION_KIND(action_spread) = {
     .name = "spread", .arguments = {action_spec_set_broker}, .plan = plan_fill, REBALANCE_OPS};
-ACTION_REGISTER(action_spread);

@@ -5,7 +5,7 @@
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
-    const char *cluster_id = m->cluster_id == NULL ? "" : m->cluster_id;
+    const char *cluster_id = text_or(m->cluster_id, "");
     struct journal_entry *entry =
         journal_find_in_effect(spec->journal, cluster_id, "evacuate", spec->broker);
     if (entry == NULL || entry->row_count == 0) {
@@ -32,10 +32,10 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
     if (intent_awaits_controller(plan, m)) {
         return true;
     }
-    text_add(action_add_detail(plan, "note"),
-             "No active evacuation of broker %d is recorded on this machine, so its earlier "
-             "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
-             (int)b->id);
+    PLAN_DETAIL(plan, "note",
+                "No active evacuation of broker %d is recorded on this machine, so its earlier "
+                "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
+                (int)b->id);
     bool unavailable = rebalance_refuses_broker(plan, b);
     if (!unavailable && b->out_of_sync > 0) {
         text_add(plan->notice, "Cannot restore broker %d until all its replicas are in sync.",
@@ -49,9 +49,8 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_restore = {.name = "balance-leaders",
-                                          .arguments = {action_spec_set_broker},
-                                          .resolve = resolve,
-                                          .plan = plan_share,
-                                          REBALANCE_OPS};
-ACTION_REGISTER(action_restore);
+ACTION_KIND(action_restore) = {.name = "balance-leaders",
+                               .arguments = {action_spec_set_broker},
+                               .resolve = resolve,
+                               .plan = plan_share,
+                               REBALANCE_OPS};

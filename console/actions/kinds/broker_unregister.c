@@ -14,7 +14,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
     action_resource_row(plan, id, "registered", NULL);
     text_add(plan->title, "Unregister broker %d", (int)spec->broker);
     action_broker_text(m, spec->broker, action_add_detail(plan, "broker"));
-    text_add(action_add_detail(plan, "replicas"), "%" PRId64, b->replicas);
+    PLAN_DETAIL(plan, "replicas", "%" PRId64, b->replicas);
     if (b->alive) {
         text_add(plan->notice, "Cannot unregister a running broker. Stop it first.");
     } else if (b->replicas > 0) {
@@ -23,8 +23,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
                  "broker drain %s",
                  id);
     } else {
-        plan->possible = true;
-        text_add(plan->notice, "The broker will register again if it is restarted.");
+        PLAN_ALLOW(plan, "The broker will register again if it is restarted.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", id);
     }
     return true;
@@ -38,8 +37,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct unregister_broker_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_unregister_broker_request, body);
+    ADMIN_BODY(r, unregister_broker_request, body);
     body->broker_id = a->spec.broker;
     admin_request_send(r, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, body);
 }
@@ -51,7 +49,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
-const struct action_ops action_unregister = {
+ACTION_KIND(action_unregister) = {
     .name = "unregister",
     .arguments = {action_spec_set_broker},
     .plan = plan_unregister,
@@ -64,4 +62,3 @@ const struct action_ops action_unregister = {
     .api = "UnregisterBroker",
     .irreversible = "only the broker can register itself; start it again",
 };
-ACTION_REGISTER(action_unregister);

@@ -13,9 +13,8 @@ static bool plan_leaders(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-const struct action_ops action_balance_leaders = {
+ACTION_KIND(action_balance_leaders) = {
     .name = "balance-leaders", .plan = plan_leaders, REBALANCE_OPS};
-ACTION_REGISTER(action_balance_leaders);
 
 /* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
  * Balancing cannot proceed then, because that broker would appear to be empty. */
@@ -50,6 +49,4 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_balance_bytes = {
-    .name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS};
-ACTION_REGISTER(action_balance_bytes);
+ACTION_KIND(action_balance_bytes) = {.name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS};

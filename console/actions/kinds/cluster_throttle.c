@@ -49,9 +49,8 @@ static void add_intents(struct action_plan *plan, const struct model *m, int64_t
         }
     }
     if (model_count_healing(m) > 0) {
-        text_add(action_add_detail(plan, "healing"),
-                 "%s moves keep to self.healing.max.bytes.per.second",
-                 rate > 0 ? "requested moves take this rate; automatic" : "its");
+        PLAN_DETAIL(plan, "healing", "%s moves keep to self.healing.max.bytes.per.second",
+                    rate > 0 ? "requested moves take this rate; automatic" : "its");
     }
 }
 
@@ -63,16 +62,16 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     plan->volatile_rows = true; /* The partitions that are moving change from poll to poll. */
     text_add(plan->title, "%s",
              off ? "Remove all replication throttles" : "Set a replication throttle");
-    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : TEXT_SIZE(rate_of(spec)),
-             off ? "" : "/s per broker, for both leader and follower traffic");
+    PLAN_DETAIL(plan, "rate", "%s%s", off ? "none" : TEXT_SIZE(rate_of(spec)),
+                off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(action_add_detail(plan, "applies to"),
-                 "partitions that are being reassigned, now or later, until `barnabas cluster "
-                 "throttle off`");
+        PLAN_DETAIL(plan, "applies to",
+                    "partitions that are being reassigned, now or later, until `barnabas cluster "
+                    "throttle off`");
     }
     if (!off && rate_of(spec) < LOW_RATE) {
-        text_add(action_add_detail(plan, "warning"),
-                 "a partition that is written faster than this will never finish moving");
+        PLAN_DETAIL(plan, "warning",
+                    "a partition that is written faster than this will never finish moving");
     }
     int throttled = 0;
     bool read = throttle_add_brokers(plan, m, rate_of(spec));
@@ -87,9 +86,10 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
         }
     }
     if (!off && throttled > 0) {
-        text_add(action_add_detail(plan, "note"),
-                 "the rate also applies to the replicas already listed as throttled in %d topic%s",
-                 throttled, text_plural(throttled));
+        PLAN_DETAIL(
+            plan, "note",
+            "the rate also applies to the replicas already listed as throttled in %d topic%s",
+            throttled, text_plural(throttled));
     }
     plan->possible = read && plan->change_count > 0;
     plan->already_applied = read && plan->change_count == 0;
@@ -182,7 +182,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return applied && (rate_of(&a->spec) > 0 || topics == 0);
 }
 
-const struct action_ops action_throttle = {
+ACTION_KIND(action_throttle) = {
     .name = "throttle",
     .data_size = sizeof(int64_t),
     .parse = parse,
@@ -203,4 +203,3 @@ const struct action_ops action_throttle = {
     .advice = error_advice,
     .irreversible = "the old lists of throttled replicas are not kept; set the rate again instead",
 };
-ACTION_REGISTER(action_throttle);

@@ -40,8 +40,7 @@ static void read_delete_response(struct admin_request *r, const void *body)
 
 static void send_delete(struct admin_request *r, const char *group, const struct action_plan *plan)
 {
-    struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
-    wire_defaults(&wire_offset_delete_request, q);
+    ADMIN_BODY(r, offset_delete_request, q);
     q->group_id = wire_str(group);
     ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int i = 0; i < plan->row_count; i++) {
@@ -71,8 +70,7 @@ static void read_commit_response(struct admin_request *r, const void *body)
 
 static void send_commit(struct admin_request *r, const char *group, const struct action_plan *plan)
 {
-    struct offset_commit_request *q = arena_alloc(&r->arena, sizeof *q);
-    wire_defaults(&wire_offset_commit_request, q);
+    ADMIN_BODY(r, offset_commit_request, q);
     q->group_id = wire_str(group);
     q->generation_id_or_member_epoch = NO_GENERATION;
     q->member_id = wire_str("");

@@ -24,24 +24,21 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         TEXT_FORMAT("%d %s%s", g->offset_count, type->offset_name, text_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
     text_add(plan->title, "Delete group %s", TEXT_SAFE(spec->group));
-    text_add(action_add_detail(plan, "state"), "%s, %d member%s",
-             g->state == NULL ? "unknown" : TEXT_SAFE(g->state), g->member_count,
-             text_plural(g->member_count));
-    text_add(action_add_detail(plan, "with"), "%s", before);
+    PLAN_DETAIL(plan, "state", "%s, %d member%s", TEXT_SAFE(text_or(g->state, "unknown")),
+                g->member_count, text_plural(g->member_count));
+    PLAN_DETAIL(plan, "with", "%s", before);
     if (g->members_state == MODEL_UNREAD) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the members of the group.");
+        PLAN_WAIT(plan, "Waiting for the members of the group.");
     } else if (g->members_state != MODEL_READ) {
         text_add(plan->notice, "Cannot delete the group: failed to read its members%s%s.",
-                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : TEXT_SAFE(g->error));
+                 g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
     } else if (g->member_count > 0) {
         text_add(plan->notice,
                  "Cannot delete the group: it has active members. Stop its consumers first.");
     } else {
-        plan->possible = true;
-        text_add(plan->notice, "The group's %ss will be deleted permanently.", type->offset_name);
+        PLAN_ALLOW(plan, "The group's %ss will be deleted permanently.", type->offset_name);
         if (has_internal_topics(topology_of(g))) {
-            text_add(action_add_notice(plan), "Its internal topics stay.");
+            PLAN_NOTE(plan, "Its internal topics stay.");
             advice_add(plan->notice, " List them first with `barnabas group describe-topology %s`.",
                        ADVICE_NAME(g->group));
         }
@@ -59,8 +56,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct delete_groups_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_delete_groups_request, body);
+    ADMIN_BODY(r, delete_groups_request, body);
     *ADMIN_ARRAY(r, body->groups_names, 1) = wire_str(a->spec.group);
     admin_request_send(r, cluster_coordinator(a->spec.group), WIRE_DELETE_GROUPS, INT16_MAX, body);
 }
@@ -82,7 +78,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
-const struct action_ops action_group_delete = {
+ACTION_KIND(action_group_delete) = {
     .name = "group-delete",
     .arguments = {action_spec_set_group},
     .poll_scope = action_poll_group,
@@ -98,4 +94,3 @@ const struct action_ops action_group_delete = {
     .api = "DeleteGroups",
     .irreversible = "the journal does not keep the group's offsets",
 };
-ACTION_REGISTER(action_group_delete);

@@ -39,7 +39,7 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
         plan->pending = g->members_state == MODEL_UNREAD;
         text_add(plan->notice, "%s the members of the group%s%s.",
                  plan->pending ? "Waiting for" : "Cannot read", g->error == NULL ? "" : ": ",
-                 g->error == NULL ? "" : TEXT_SAFE(g->error));
+                 TEXT_SAFE(text_or(g->error, "")));
         return true;
     }
     action_resource_begin(plan, g->member_count + 1);
@@ -61,9 +61,8 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
         text_add(plan->notice, "Cannot remove members: Kafka has no such request for %s groups.",
                  group_type_of(g)->name);
     } else {
-        plan->possible = true;
-        text_add(plan->notice, "The group will rebalance. A consumer that is still running joins "
-                               "again, and may process its uncommitted records twice.");
+        PLAN_ALLOW(plan, "The group will rebalance. A consumer that is still running joins "
+                         "again, and may process its uncommitted records twice.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
                  removes_all ? spec->group : "");
     }
@@ -81,8 +80,7 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 static void send_request(struct admin_request *r, const struct action *a)
 {
     enum { WITH_MEMBERS = 3 };
-    struct leave_group_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_leave_group_request, body);
+    ADMIN_BODY(r, leave_group_request, body);
     body->group_id = wire_str(a->spec.group);
     ADMIN_ARRAY(r, body->members, a->plan.row_count);
     for (int i = 0; i < a->plan.row_count; i++) {
@@ -131,7 +129,7 @@ static const char *advise(int16_t code)
     }
 }
 
-const struct action_ops action_group_remove_member = {
+ACTION_KIND(action_group_remove_member) = {
     .name = "group-remove-member",
     .parse = parse,
     .poll_scope = action_poll_group,
@@ -148,4 +146,3 @@ const struct action_ops action_group_remove_member = {
     .advice = advise,
     .irreversible = "only a consumer can join its group",
 };
-ACTION_REGISTER(action_group_remove_member);

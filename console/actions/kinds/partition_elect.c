@@ -10,8 +10,7 @@ static void validate(struct action_plan *plan, const struct model *m,
     if (to == MODEL_NO_BROKER) {
         text_add(notice, "Cannot elect: the partition has no replicas.");
     } else if (model_leader_is_preferred(p)) {
-        text_add(notice, "Nothing to do: broker %d is the preferred leader and already leads.", to);
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "broker %d is the preferred leader and already leads.", to);
     } else if (!model_broker_is_alive(m, to)) {
         text_add(
             notice,
@@ -50,8 +49,8 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
     action_leader_text(m, p, from);
     text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the current leader");
     action_broker_text(m, to, word);
-    text_add(action_add_detail(plan, "to"), "%s%s", any ? word : "none",
-             any ? ", the preferred leader (first replica)" : "");
+    PLAN_DETAIL(plan, "to", "%s%s", any ? word : "none",
+                any ? ", the preferred leader (first replica)" : "");
     validate(plan, m, p, to);
     plan->phases = 1u << ACTION_PHASE_LEADERS;
     action_add_single_row(plan, p, to);
@@ -159,12 +158,10 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
             add_row(plan, m, p);
         }
     }
-    text_add(action_add_detail(plan, "partitions"),
-             "%d not on the preferred leader, %d eligible for election", plan->row_count,
-             plan->change_count);
+    PLAN_DETAIL(plan, "partitions", "%d not on the preferred leader, %d eligible for election",
+                plan->row_count, plan->change_count);
     if (plan->row_count == 0) {
-        text_add(plan->notice, "Nothing to do: every partition is on its preferred leader.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "every partition is on its preferred leader.");
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Cannot elect: wait for the preferred leaders to rejoin the ISR.");
     }
@@ -239,7 +236,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     return ERR_NONE;
 }
 
-const struct action_ops action_elect = {
+ACTION_KIND(action_elect) = {
     .name = "elect-many",
     .parse = parse,
     .resolve = resolve,
@@ -251,4 +248,3 @@ const struct action_ops action_elect = {
     .done = format_count,
     ELECTION_OPS,
 };
-ACTION_REGISTER(action_elect);

@@ -281,13 +281,12 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     } else if (plan->row_count == 0 && spec->partition >= 0) {
         text_add(plan->notice, "Cannot elect: the partition already has a leader.");
     } else if (plan->row_count == 0) {
-        text_add(plan->notice, "Nothing to do: every partition has a leader.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "every partition has a leader.");
     } else if (!plan->possible) {
         text_add(plan->notice, "Cannot elect: %s.", plan->rows[0].skip_reason);
     } else {
-        text_add(action_add_detail(plan, "partitions"), "%s offline, %s to elect",
-                 TEXT_COUNT(plan->row_count), TEXT_COUNT(plan->change_count));
+        PLAN_DETAIL(plan, "partitions", "%s offline, %s to elect", TEXT_COUNT(plan->row_count),
+                    TEXT_COUNT(plan->change_count));
         describe_loss(plan, action_add_detail(plan, "at risk"));
         text_add(plan->notice, "If possible, start the last in-sync replica instead. %s",
                  survey->plain_brokers == 0
@@ -373,7 +372,7 @@ static const char *advise(int16_t code)
                : action_elect_advice(code);
 }
 
-const struct action_ops action_unclean = {
+ACTION_KIND(action_unclean) = {
     .name = "unclean-elect",
     .arguments = {action_spec_set_topic_or_partition, action_spec_set_broker},
     .resolve = resolve,
@@ -393,4 +392,3 @@ const struct action_ops action_unclean = {
     .verify = verify,
     .irreversible = "the records that the new leader lacks are lost to consumers",
 };
-ACTION_REGISTER(action_unclean);

@@ -18,15 +18,13 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
     } else if (model_is_reassigning(p)) {
         text_add(notice, "Cannot change the leader during a reassignment. Wait for it to finish.");
     } else if (p->leader == spec->broker && p->replicas[0].broker == spec->broker) {
-        text_add(notice, "Nothing to do: the broker is already the current and preferred leader.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "the broker is already the current and preferred leader.");
     } else {
-        plan->possible = true;
-        text_add(notice, "%s",
-                 p->replicas[0].broker == spec->broker
-                     ? ""
-                     : "The broker also becomes the preferred "
-                       "leader (first replica). No data is copied.");
+        PLAN_ALLOW(plan, "%s",
+                   p->replicas[0].broker == spec->broker
+                       ? ""
+                       : "The broker also becomes the preferred "
+                         "leader (first replica). No data is copied.");
     }
 }
 
@@ -73,7 +71,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return p->leader == a->spec.broker;
 }
 
-const struct action_ops action_set_leader = {
+ACTION_KIND(action_set_leader) = {
     .name = "lead",
     .arguments = {action_spec_set_partition, action_spec_set_broker},
     .plan = plan_lead,
@@ -84,4 +82,3 @@ const struct action_ops action_set_leader = {
     .failed = "Request failed",
     PARTITION_REPLAY_OPS,
 };
-ACTION_REGISTER(action_set_leader);

@@ -125,18 +125,17 @@ static void add_warnings(struct action_plan *plan, struct action_brokers target,
     }
     action_warn_replicas(plan->notice, target.count, p->replica_count, p->topic->min_insync);
     if (adds > 0 && action_copy_blocks_writes(p)) {
-        text_add(action_add_notice(plan),
-                 "Writes with acks=all will fail until the new replicas catch up, because "
-                 "min.insync.replicas=%" PRId64 ".",
-                 p->topic->min_insync);
+        PLAN_NOTE(plan,
+                  "Writes with acks=all will fail until the new replicas catch up, because "
+                  "min.insync.replicas=%" PRId64 ".",
+                  p->topic->min_insync);
     }
     if (adds > 0 && p->leader == MODEL_NO_BROKER) {
-        text_add(action_add_notice(plan),
-                 "The partition is offline; copying starts when it has a leader.");
+        PLAN_NOTE(plan, "The partition is offline; copying starts when it has a leader.");
     }
     if (model_is_reassigning(p)) {
-        text_add(action_add_notice(plan), "A reassignment is already in progress and will be %s.",
-                 needs_cancellation(target, p) ? "cancelled first" : "replaced");
+        PLAN_NOTE(plan, "A reassignment is already in progress and will be %s.",
+                  needs_cancellation(target, p) ? "cancelled first" : "replaced");
     }
 }
 
@@ -163,13 +162,11 @@ static void validate(struct action_plan *plan, struct action_brokers target, con
         }
     }
     if (target.count == 0 && !model_is_reassigning(p)) {
-        text_add(notice, "Nothing to do: the partition is not being reassigned.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "the partition is not being reassigned.");
     } else if (action_has_target_replicas(p, target)) {
-        text_add(notice, "Nothing to do: %s.",
-                 model_is_reassigning(p) ? "this reassignment is already in progress"
-                                         : "the partition already has these replicas");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "%s.",
+                           model_is_reassigning(p) ? "this reassignment is already in progress"
+                                                   : "the partition already has these replicas");
     } else {
         plan->possible = true;
         add_warnings(plan, target, p, adds);
@@ -199,7 +196,7 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     if (p == NULL) {
         return false;
     }
-    text_add(action_add_detail(plan, "partition"), "%s-%d", safe, (int)p->partition);
+    PLAN_DETAIL(plan, "partition", "%s-%d", safe, (int)p->partition);
     char *from = action_add_detail(plan, "from");
     action_format_replicas(from, p);
     add_leader(from, p);
@@ -237,7 +234,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
            (target_of(&a->spec).count == 0 || action_has_target_replicas(p, target_of(&a->spec)));
 }
 
-const struct action_ops action_reassign = {
+ACTION_KIND(action_reassign) = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
     .parse = parse,
@@ -249,4 +246,3 @@ const struct action_ops action_reassign = {
     .failed = "Reassignment failed",
     PARTITION_REPLAY_OPS,
 };
-ACTION_REGISTER(action_reassign);

@@ -220,9 +220,9 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
 static void validate(struct action_plan *plan, int total)
 {
     int reordered = ARRAY_SUM(int, row, plan->rows, plan->row_count, row->interim.count > 0);
-    text_add(action_add_detail(plan, "partitions"),
-             "%d in total: %d to change, %d already done, %d left out", total, plan->change_count,
-             plan->row_count - plan->change_count, plan->omission_count);
+    PLAN_DETAIL(plan, "partitions", "%d in total: %d to change, %d already done, %d left out",
+                total, plan->change_count, plan->row_count - plan->change_count,
+                plan->omission_count);
     plan->possible = plan->change_count > 0;
     plan->already_applied = !plan->possible;
     if (plan->already_applied) {
@@ -247,7 +247,7 @@ static void undo_intent(struct action_plan *plan, const struct journal_entry *en
     } else if (g != NULL && g->trigger == HEALING_DRAIN) {
         intent_add_request(
             plan, (struct action_healing){HEALING_CANCEL, g->trigger, .broker = g->broker});
-        text_add(action_add_detail(plan, "healing"), "the broker may receive replicas again");
+        PLAN_DETAIL(plan, "healing", "the broker may receive replicas again");
     } else if (entry->is_forecast && entry->healing.trigger != HEALING_DRAIN) {
         action_leave_out(
             plan, "other partitions", -1,
@@ -282,8 +282,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     text_add(plan->title, "%s", TEXT_SAFE(entry->title));
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_UNREAD && moves->error == NULL) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the reassignments in progress.");
+        PLAN_WAIT(plan, "Waiting for the reassignments in progress.");
         return true;
     }
     if (intent_awaits_controller(plan, m) || (has_dirs(entry) && replica_dirs_await(plan, m))) {
@@ -294,8 +293,8 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     plan->exact_replicas = dirs_phase != 0;
     plan->phases = dirs_phase | MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
     plan->needs_verification = true;
-    text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
-             entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
+    PLAN_DETAIL(plan, "action", "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
+                entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     int total = 0;
     plan->listed = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->listed);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);

@@ -92,13 +92,13 @@ void policy_preview_show(struct action_plan *plan, const struct policy_preview *
         return;
     }
     for (int i = 0; i < MIN(preview->violated_count, POLICY_PREVIEW_LINES); i++) {
-        text_add(action_add_detail(plan, labels[i]), "%s", TEXT_SAFE(preview->lines[i]));
+        PLAN_DETAIL(plan, labels[i], "%s", TEXT_SAFE(preview->lines[i]));
     }
     if (preview->error != NULL) {
-        text_add(action_add_detail(plan, "existing"), "not checked: %s", TEXT_SAFE(preview->error));
+        PLAN_DETAIL(plan, "existing", "not checked: %s", TEXT_SAFE(preview->error));
     } else if (preview->violated_count > 0) {
-        text_add(action_add_detail(plan, "existing"),
-                 "topics violate %d rule%s; they stay as they are, but cannot get worse",
-                 preview->violated_count, text_plural(preview->violated_count));
+        PLAN_DETAIL(plan, "existing",
+                    "topics violate %d rule%s; they stay as they are, but cannot get worse",
+                    preview->violated_count, text_plural(preview->violated_count));
     }
 }

@@ -104,8 +104,7 @@ static void plan_addition(struct action_plan *plan, const struct action_spec *sp
                  "`barnabas quorum remove-voter %d` first.",
                  name, (int)spec->broker);
     } else if (voter != NULL) {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: %s is already a voter.", name);
+        PLAN_NOTHING_TO_DO(plan, "%s is already a voter.", name);
     } else if (observer == NULL) {
         text_add(plan->notice,
                  "Cannot add the voter: %s is not an observer of the quorum. Start it with the "
@@ -145,12 +144,10 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
         struct action_row *row = action_resource_row(plan, name, directory_of(plan, voter), NULL);
         row->detail = arena_strdup_or_null(&plan->arena, voter->endpoints);
         row->data = arena_dup(&plan->arena, &voter->directory_id, sizeof voter->directory_id);
-        plan->possible = true;
-        text_add(plan->notice,
-                 "%sA running node with controller.quorum.auto.join.enable may join again.",
-                 voter->node == m->quorum.leader
-                     ? "This node is the leader, so the others will elect a new one. "
-                     : "");
+        PLAN_ALLOW(plan, "%sA running node with controller.quorum.auto.join.enable may join again.",
+                   voter->node == m->quorum.leader
+                       ? "This node is the leader, so the others will elect a new one. "
+                       : "");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%d", (int)spec->broker);
     }
 }
@@ -182,8 +179,8 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
     }
     if (plan->possible) {
         int after = voters + (adds ? 1 : -1);
-        text_add(action_add_detail(plan, "voters"), "%d -> %d, of which %d may fail", voters, after,
-                 (after - 1) / 2);
+        PLAN_DETAIL(plan, "voters", "%d -> %d, of which %d may fail", voters, after,
+                    (after - 1) / 2);
     }
     return true;
 }
@@ -242,7 +239,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 }
 
 /* The command that has listeners as its second argument adds a voter. */
-const struct action_ops action_quorum_voter = {
+ACTION_KIND(action_quorum_voter) = {
     .name = "quorum-voter",
     .data_size = sizeof(struct voter_change),
     .parse = parse,
@@ -262,4 +259,3 @@ const struct action_ops action_quorum_voter = {
                "reach a new voter's listener.",
     .undo = undo,
 };
-ACTION_REGISTER(action_quorum_voter);

@@ -120,12 +120,12 @@ static bool plan_execution(struct action_plan *plan, const struct action_spec *s
     plan->batch_rows = spec->copy.no_wait ? f->count : plan->copies_data ? ACTION_BATCH_COPIES : 0;
     rebalance_review(plan, m, false);
     if (resized > 0) {
-        text_add(action_add_notice(plan), "The replication factor of %d partition%s changes.",
-                 resized, text_plural(resized));
+        PLAN_NOTE(plan, "The replication factor of %d partition%s changes.", resized,
+                  text_plural(resized));
     }
     if (replaced > 0) {
-        text_add(action_add_notice(plan), "%d reassignment%s in progress will be cancelled first.",
-                 replaced, text_plural(replaced));
+        PLAN_NOTE(plan, "%d reassignment%s in progress will be cancelled first.", replaced,
+                  text_plural(replaced));
     }
     return true;
 }
@@ -319,8 +319,7 @@ static bool plan_verification(struct action_plan *plan, const struct action_spec
         row->skip_reason = find_difference(plan, row, e, m);
         plan->row_count -= row->skip_reason == NULL;
     }
-    text_add(action_add_detail(plan, "partitions"), "%d of %d completed",
-             f->count - plan->row_count, f->count);
+    PLAN_DETAIL(plan, "partitions", "%d of %d completed", f->count - plan->row_count, f->count);
     if (plan->row_count > 0) {
         text_add(plan->notice, "The cluster does not match the file, so any throttles stay.");
     } else if (!may_remove_throttles(plan, spec, m, 0)) {
@@ -346,7 +345,7 @@ static void format_verified_row(const struct action_row *row, char out[TEXT_MAX]
     if (throttle_row_is_broker(row)) {
         text_format(out, "broker %s  ", row->topic);
     }
-    text_add(out, "%s", row->skip_reason != NULL ? row->skip_reason : "throttled -> not throttled");
+    text_add(out, "%s", text_or(row->skip_reason, "throttled -> not throttled"));
 }
 
 static void format_verify_command(const struct action *a, struct bytes *out)

@@ -111,9 +111,9 @@ static void describe_changes(struct action_plan *plan)
         bound = row->skip_reason == NULL && !model_known(row->size_bytes) ? "more than " : bound;
     }
     if (deletes.replicas > 0) {
-        text_add(action_add_detail(plan, "deletes"),
-                 "%d replica%s, %s%s in total, once the remaining replicas are in sync",
-                 deletes.replicas, text_plural(deletes.replicas), bound, TEXT_SIZE(deletes.bytes));
+        PLAN_DETAIL(
+            plan, "deletes", "%d replica%s, %s%s in total, once the remaining replicas are in sync",
+            deletes.replicas, text_plural(deletes.replicas), bound, TEXT_SIZE(deletes.bytes));
     }
     char *text = action_add_detail(plan, "copies");
     if (copies.replicas == 0) {
@@ -127,8 +127,8 @@ static void describe_changes(struct action_plan *plan)
         }
     }
     if (skipped_bytes > 0) {
-        text_add(action_add_detail(plan, "skips"), "%s of local data that is in remote storage",
-                 TEXT_SIZE(skipped_bytes));
+        PLAN_DETAIL(plan, "skips", "%s of local data that is in remote storage",
+                    TEXT_SIZE(skipped_bytes));
     }
 }
 
@@ -142,10 +142,10 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
         blocked += action_row_copies(row) > 0 && action_copy_blocks_writes(p);
     }
     if (blocked > 0) {
-        text_add(action_add_notice(plan),
-                 "%d partition%s will reject acks=all writes until the new replicas catch up, "
-                 "because min.insync.replicas exceeds the current replica count.",
-                 blocked, text_plural(blocked));
+        PLAN_NOTE(plan,
+                  "%d partition%s will reject acks=all writes until the new replicas catch up, "
+                  "because min.insync.replicas exceeds the current replica count.",
+                  blocked, text_plural(blocked));
     }
 }
 
@@ -182,8 +182,7 @@ static void validate(struct action_plan *plan, const struct model *m)
     plan->possible = plan->change_count > 0;
     int skipped = ARRAY_SUM(int, row, plan->rows, plan->row_count, row->skip_reason != NULL);
     if (plan->change_count + skipped == 0) {
-        text_add(plan->notice, "Nothing to do: no partition needs to be reassigned.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "no partition needs to be reassigned.");
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Cannot reassign any partition; see the reasons above.");
     } else if (skipped > 0) {
@@ -258,10 +257,10 @@ static void warn_uneven_leaders(struct action_plan *plan, const struct model *m)
         }
     }
     if (most - fewest > MAX(TOLERATED_GAP, most / 4)) {
-        text_add(action_add_notice(plan),
-                 "Brokers will lead %d to %d partitions; afterwards, run `barnabas cluster "
-                 "balance-leaders`.",
-                 fewest, most);
+        PLAN_NOTE(plan,
+                  "Brokers will lead %d to %d partitions; afterwards, run `barnabas cluster "
+                  "balance-leaders`.",
+                  fewest, most);
     }
 }
 
@@ -289,10 +288,10 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
         warn_uneven_leaders(plan, m);
     }
     if (placement.fewer_racks > 0) {
-        text_add(action_add_notice(plan),
-                 "%d partition%s will span fewer racks, because no unused rack has an available "
-                 "broker.",
-                 placement.fewer_racks, text_plural(placement.fewer_racks));
+        PLAN_NOTE(plan,
+                  "%d partition%s will span fewer racks, because no unused rack has an available "
+                  "broker.",
+                  placement.fewer_racks, text_plural(placement.fewer_racks));
     }
 }
 
@@ -339,21 +338,20 @@ void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec
         attach(plan, g);
         start.rate = start.rate > 0 ? start.rate : intent_own_rate(m, g);
     } else if (plan->possible || (plan->already_applied && changes_cordon)) {
-        text_add(action_add_detail(plan, "run by"), "the controller, which may choose other moves");
+        PLAN_DETAIL(plan, "run by", "the controller, which may choose other moves");
     } else {
         return;
     }
     if (trigger == HEALING_FILL && is_drained) {
         intent_add_request(
             plan, (struct action_healing){HEALING_CANCEL, HEALING_DRAIN, .broker = spec->broker});
-        text_add(action_add_notice(plan), "This ends the drain of broker %d.", (int)spec->broker);
+        PLAN_NOTE(plan, "This ends the drain of broker %d.", (int)spec->broker);
     }
     intent_add_request(plan, start);
     plan->is_intent = plan->volatile_rows = true;
     plan->needs_verification = !spec->copy.no_wait;
     if (m->healing->state != HEALING_ACTIVE) {
-        text_add(action_add_notice(plan), "Moves may have to wait: %s.",
-                 TEXT_SAFE(m->healing->state_reason));
+        PLAN_NOTE(plan, "Moves may have to wait: %s.", TEXT_SAFE(m->healing->state_reason));
     }
 }
 

@@ -131,8 +131,7 @@ static void merge_rows(struct action_plan *plan, const struct group_resets *rese
             plan->rows[plan->row_count++].group = one->spec.group;
         }
     }
-    text_add(action_add_detail(plan, "groups"), "%d existing, %d to create",
-             resets->count - created, created);
+    PLAN_DETAIL(plan, "groups", "%d existing, %d to create", resets->count - created, created);
     plan->possible = plan->change_count > 0;
     plan->already_applied = !plan->possible;
     reset_offsets_add_total(plan);

@@ -421,11 +421,10 @@ static void validate(const struct planner *pl)
         text_add(notice, "Cannot reset: this id %s a %s group.",
                  pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
-        plan->pending = true;
-        text_add(notice, "Waiting for the group's members and offsets.");
+        PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
-                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : TEXT_SAFE(g->error));
+                 g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
     } else if (g->member_count > 0) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
@@ -446,11 +445,9 @@ static void validate(const struct planner *pl)
         text_add(notice, "Cannot reset: partition %s. Name the topic or partitions to reset.",
                  pl->blocker);
     } else if (pl->waits) {
-        plan->pending = true;
-        text_add(notice, "Waiting for the log start and end offsets.");
+        PLAN_WAIT(plan, "Waiting for the log start and end offsets.");
     } else if (plan->change_count == 0) {
-        text_add(notice, "Nothing to do: all offsets are already at the target.");
-        plan->already_applied = true;
+        PLAN_NOTHING_TO_DO(plan, "all offsets are already at the target.");
     } else {
         plan->possible = true;
     }
@@ -469,9 +466,10 @@ void reset_offsets_add_total(struct action_plan *plan)
         }
     }
     if (plan->possible && compared > 0) {
-        text_add(action_add_detail(plan, "records"), "%s skipped, %s read again%s",
-                 TEXT_COUNT(skipped), TEXT_COUNT(repeated),
-                 compared < plan->row_count ? ", not counting partitions without an offset" : "");
+        PLAN_DETAIL(plan, "records", "%s skipped, %s read again%s", TEXT_COUNT(skipped),
+                    TEXT_COUNT(repeated),
+                    compared < plan->row_count ? ", not counting partitions without an offset"
+                                               : "");
     }
 }
 
@@ -490,10 +488,10 @@ static void warn_uncommitted(const struct planner *pl)
         missing += MAX(count, 0);
     }
     if (missing > 0) {
-        text_add(action_add_notice(plan),
-                 "Not reset: %d partition%s without a %s. Name a topic to reset all "
-                 "its partitions: %s.",
-                 missing, text_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
+        PLAN_NOTE(plan,
+                  "Not reset: %d partition%s without a %s. Name a topic to reset all "
+                  "its partitions: %s.",
+                  missing, text_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
     }
 }
 
@@ -503,14 +501,13 @@ static void warn_about_state(const struct planner *pl)
     struct action_plan *plan = pl->plan;
     bool moves_offset = ARRAY_ANY(row, plan->rows, plan->row_count, row->before != row->after);
     if (pl->type->has_share_state) {
-        text_add(action_add_notice(plan),
-                 "Acknowledgements and delivery counts are discarded, and no undo restores them: "
-                 "every record from the start offset on is delivered again.");
+        PLAN_NOTE(plan,
+                  "Acknowledgements and delivery counts are discarded, and no undo restores them: "
+                  "every record from the start offset on is delivered again.");
         plan->irreversible = moves_offset ? NULL : "acknowledgements cannot be restored";
     } else if (pl->type->has_topology) {
-        text_add(action_add_notice(plan),
-                 "State stores keep their contents. To start without them, also delete the "
-                 "application's internal topics and local state.");
+        PLAN_NOTE(plan, "State stores keep their contents. To start without them, also delete the "
+                        "application's internal topics and local state.");
     }
 }
 
@@ -556,10 +553,10 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
         return false;
     }
     if (g == NULL) {
-        text_add(action_add_detail(plan, "group"), "%s, which does not exist yet", safe);
+        PLAN_DETAIL(plan, "group", "%s, which does not exist yet", safe);
     } else {
-        text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
-                 g->state == NULL ? "unknown" : TEXT_SAFE(g->state), (int)g->coordinator);
+        PLAN_DETAIL(plan, "group", "%s, state %s, coordinator %d", safe,
+                    TEXT_SAFE(text_or(g->state, "unknown")), (int)g->coordinator);
     }
     describe_scope(spec, pl.type, action_add_detail(plan, "scope"));
     target_text(spec, pl.type->offset_name, action_add_detail(plan, "to"));
@@ -625,7 +622,6 @@ static void add_reset_options(const struct action *a, struct bytes *out)
     const struct action_spec *spec = &a->spec;
     const struct reset *reset = spec->data;
     const struct group_type *type = ((const struct reset_plan *)a->plan.data)->type;
-    char time[TEXT_MAX];
     /* kafka-share-groups.sh cannot shift offsets, and its --to-current discards acknowledgements.
      */
     if (reset->target == TO_LIST ||
@@ -644,7 +640,7 @@ static void add_reset_options(const struct action *a, struct bytes *out)
     if (reset->target == TO_OFFSET || reset->target == TO_SHIFT) {
         bytes_printf(out, " %" PRId64, reset->value);
     } else if (reset->target == TO_TIME) {
-        kafka_command_option(out, "", time_format_utc(reset->value, time));
+        kafka_command_option(out, "", time_format_utc(reset->value, TEXT_BUFFER));
     }
     if (spec->mark_count > 0 || spec->partition >= 0) {
         add_topic_options(&a->plan, committed_offsets_sets, out);

@@ -3,8 +3,7 @@
 void resource_requests_create_topics(struct admin_request *r, const struct resource_change *topics,
                                      int count)
 {
-    struct create_topics_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_create_topics_request, body);
+    ADMIN_BODY(r, create_topics_request, body);
     struct create_topics_request_topic *to = ADMIN_ARRAY(r, body->topics, count);
     for (const struct resource_change *t = topics; t < topics + count; t++, to++) {
         to->name = wire_str(t->name);
@@ -24,8 +23,7 @@ void resource_requests_create_topics(struct admin_request *r, const struct resou
 void resource_requests_add_partitions(struct admin_request *r, const struct resource_change *topics,
                                       int count)
 {
-    struct create_partitions_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_create_partitions_request, body);
+    ADMIN_BODY(r, create_partitions_request, body);
     struct create_partitions_request_topic *to = ADMIN_ARRAY(r, body->topics, count);
     for (int i = 0; i < count; i++) {
         to[i].name = wire_str(topics[i].name);
@@ -41,8 +39,7 @@ void resource_requests_delete_topics(struct admin_request *r, const struct resou
                                      int count)
 {
     enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
-    struct delete_topics_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_delete_topics_request, body);
+    ADMIN_BODY(r, delete_topics_request, body);
     ADMIN_ARRAY(r, body->topic_names, count);
     for (int i = 0; i < count; i++) {
         body->topic_names.items[i] = wire_str(topics[i].name);

@@ -127,40 +127,41 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
                          const struct damaged_range *range, const struct replica_survey *survey)
 {
     if (survey->offline[0] != '\0') {
-        text_add(action_add_detail(plan, "warning"),
-                 "Offline broker %s may have an intact copy. If you can, start it instead.",
-                 survey->offline);
+        PLAN_DETAIL(plan, "warning",
+                    "Offline broker %s may have an intact copy. If you can, start it instead.",
+                    survey->offline);
     } else if (range->state == DAMAGE_SOURCE_UNAVAILABLE) {
-        text_add(action_add_detail(plan, "warning"),
-                 "Broker %d cannot reach a replica that may have an intact copy. If you can, "
-                 "restore that connection instead.",
-                 (int)range->broker);
+        PLAN_DETAIL(plan, "warning",
+                    "Broker %d cannot reach a replica that may have an intact copy. If you can, "
+                    "restore that connection instead.",
+                    (int)range->broker);
     }
     /* Damaged bytes do not reveal their kind. Only a cluster without transactions has no markers.
      */
     bool may_have_markers =
         m->security.restricted || model_find_topic(m, "__transaction_state") != NULL;
     if (strcmp(range->topic, TIERING_METADATA_TOPIC) == 0) {
-        text_add(action_add_detail(plan, "risk"),
-                 "New brokers will never learn of the remote segments that this range describes. "
-                 "Instead, delete the records before offset %lld with kafka-delete-records.sh.",
-                 (long long)range->next_offset);
+        PLAN_DETAIL(
+            plan, "risk",
+            "New brokers will never learn of the remote segments that this range describes. "
+            "Instead, delete the records before offset %lld with kafka-delete-records.sh.",
+            (long long)range->next_offset);
     } else if (model_topic_is_internal(m, range->topic)) {
-        text_add(action_add_detail(plan, "risk"),
-                 "The range holds coordinator state. %s may return to older values.",
-                 strcmp(range->topic, "__transaction_state") == 0
-                     ? "Transactions may hang, and producer epochs"
-                 : strcmp(range->topic, "__share_group_state") == 0
-                     ? "Start offsets and acknowledgements"
-                     : "Committed offsets and group members");
+        PLAN_DETAIL(plan, "risk",
+                    "The range holds coordinator state. %s may return to older values.",
+                    strcmp(range->topic, "__transaction_state") == 0
+                        ? "Transactions may hang, and producer epochs"
+                    : strcmp(range->topic, "__share_group_state") == 0
+                        ? "Start offsets and acknowledgements"
+                        : "Committed offsets and group members");
     } else if (may_have_markers) {
-        text_add(action_add_detail(plan, "risk"),
-                 "If producers use transactions here, the range may hold transaction markers. A "
-                 "transaction may then be incomplete, hang, or change its outcome.");
+        PLAN_DETAIL(plan, "risk",
+                    "If producers use transactions here, the range may hold transaction markers. A "
+                    "transaction may then be incomplete, hang, or change its outcome.");
     }
     if (!model_topic_is_internal(m, range->topic)) {
-        text_add(action_add_detail(plan, "risk"),
-                 "If the topic is compacted, a key may return to an older or deleted value.");
+        PLAN_DETAIL(plan, "risk",
+                    "If the topic is compacted, a key may return to an older or deleted value.");
     }
     text_add(plan->notice, "Consumers will never receive these records. This cannot be undone.");
 }
@@ -170,9 +171,9 @@ static void plan_range(struct action_plan *plan, const struct model *m,
 {
     char offsets[TEXT_MAX];
     int64_t records = range->next_offset - range->first_offset;
-    text_add(action_add_detail(plan, "range"), "%s: at most %lld record%s in %s",
-             damage_offsets_text(range, offsets), (long long)records, text_plural(records),
-             TEXT_SIZE(range->size_bytes));
+    PLAN_DETAIL(plan, "range", "%s: at most %lld record%s in %s",
+                damage_offsets_text(range, offsets), (long long)records, text_plural(records),
+                TEXT_SIZE(range->size_bytes));
     struct replica_survey survey = describe_replicas(plan, m, p, range);
     if (survey.repairing != MODEL_NO_BROKER) {
         text_add(plan->notice, "Cannot skip: broker %d is repairing this range. Wait for it.",
@@ -223,8 +224,7 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
     if (error != NULL && !(is_reported && has_reports(m, p, 1))) {
         text_add(plan->notice, "Cannot read the log directories: %s.", text_sanitize(error, safe));
     } else if (!has_reports(m, p, 1)) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the replicas to report their damaged ranges.");
+        PLAN_WAIT(plan, "Waiting for the replicas to report their damaged ranges.");
     } else if (!is_reported) {
         text_add(plan->notice, "Cannot skip: no replica of this partition is on a running "
                                "barnabasd. Apache Kafka does not report or skip damage.");
@@ -321,7 +321,7 @@ static const char *advise(int16_t code)
     }
 }
 
-const struct action_ops action_skip_damage = {
+ACTION_KIND(action_skip_damage) = {
     .name = "skip-damage",
     .data_size = sizeof(int64_t),
     .parse = parse,
@@ -341,4 +341,3 @@ const struct action_ops action_skip_damage = {
     .advance = await_replicas,
     .irreversible = "skipped records cannot be restored",
 };
-ACTION_REGISTER(action_skip_damage);

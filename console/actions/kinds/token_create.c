@@ -50,7 +50,7 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
                           UNUSED const struct model *m, UNUSED struct err_text *text)
 {
     const struct creation *c = spec->data;
-    const char *owner = c->owner != NULL ? c->owner : "this user";
+    const char *owner = text_or(c->owner, "this user");
     action_resource_begin(plan, 1);
     action_resource_row(plan, arena_printf(&plan->arena, "token of %s", owner), NULL, "created");
     text_add(plan->title, "Create a delegation token for %s", TEXT_SAFE(owner));
@@ -59,10 +59,9 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
     for (int i = 0; i < c->renewer_count; i++) {
         text_add(renewers, ", %s", TEXT_SAFE(c->renewers[i]));
     }
-    text_add(action_add_detail(plan, "lifetime"), "%s",
-             c->lifetime_ms > 0 ? TEXT_AGE(c->lifetime_ms) : "the cluster's longest");
-    text_add(plan->notice, "Whoever has the token will have all the rights of its owner.");
-    plan->possible = true;
+    PLAN_DETAIL(plan, "lifetime", "%s",
+                c->lifetime_ms > 0 ? TEXT_AGE(c->lifetime_ms) : "the cluster's longest");
+    PLAN_ALLOW(plan, "Whoever has the token will have all the rights of its owner.");
     return true;
 }
 
@@ -88,8 +87,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct creation *c = r->data = a->spec.data;
-    struct create_delegation_token_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_create_delegation_token_request, body);
+    ADMIN_BODY(r, create_delegation_token_request, body);
     if (c->owner != NULL) {
         body->owner_principal_type = wire_str("User");
         body->owner_principal_name = wire_str(c->owner);
@@ -128,7 +126,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
              TEXT_SAFE(id), ADVICE_NAME(id));
 }
 
-const struct action_ops action_token_create = {
+ACTION_KIND(action_token_create) = {
     .name = "token-create",
     .data_size = sizeof(struct creation),
     .parse = parse,
@@ -147,4 +145,3 @@ const struct action_ops action_token_create = {
     .advice = token_lookup_advice,
     .irreversible = "remove the token with `token expire`",
 };
-ACTION_REGISTER(action_token_create);

@@ -26,7 +26,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
     return token_lookup_describe(a, now) == NULL;
 }
 
-const struct action_ops action_token_expire = {
+ACTION_KIND(action_token_expire) = {
     .name = "token-expire",
     .data_size = sizeof(struct token_target),
     .parse = token_lookup_parse,
@@ -42,4 +42,3 @@ const struct action_ops action_token_expire = {
     .advice = token_lookup_advice,
     .irreversible = "a removed token cannot be restored; create another",
 };
-ACTION_REGISTER(action_token_expire);

@@ -70,7 +70,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
              time_format_local(((const struct renewal *)a->spec.data)->expires_ms, TEXT_BUFFER));
 }
 
-const struct action_ops action_token_renew = {
+ACTION_KIND(action_token_renew) = {
     .name = "token-renew",
     .data_size = sizeof(struct renewal),
     .parse = parse,
@@ -88,4 +88,3 @@ const struct action_ops action_token_renew = {
     .advice = token_lookup_advice,
     .irreversible = "renew the token again for the period that you want",
 };
-ACTION_REGISTER(action_token_renew);

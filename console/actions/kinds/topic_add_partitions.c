@@ -22,8 +22,8 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
     char *after = TEXT_FORMAT("%d partition%s", (int)total, text_plural(total));
     action_resource_row(plan, t->name, before, after)->topic_id = t->id;
     text_add(plan->title, "Add partitions to topic %s", TEXT_SAFE(spec->topic));
-    text_add(action_add_detail(plan, "from"), "%s", before);
-    text_add(action_add_detail(plan, "to"), "%s", after);
+    PLAN_DETAIL(plan, "from", "%s", before);
+    PLAN_DETAIL(plan, "to", "%s", after);
     plan->already_applied = total == t->partition_count;
     plan->possible = total > t->partition_count && !t->internal;
     text_add(plan->notice, "%s",
@@ -57,7 +57,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return action_verify_partition_count(m, a->spec.topic, *(const int32_t *)a->spec.data, now);
 }
 
-const struct action_ops action_topic_grow = {
+ACTION_KIND(action_topic_grow) = {
     .name = "topic-grow",
     .data_size = sizeof(int32_t),
     .arguments = {action_spec_set_topic, set_total},
@@ -72,4 +72,3 @@ const struct action_ops action_topic_grow = {
     .api = "CreatePartitions",
     .irreversible = "partitions cannot be removed",
 };
-ACTION_REGISTER(action_topic_grow);

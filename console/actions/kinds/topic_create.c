@@ -49,8 +49,8 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     const struct resource_change *t = spec->data;
     action_resource_begin(plan, 1);
     text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
-    text_add(action_add_detail(plan, "partitions"), "%s",
-             t->partitions > 0 ? TEXT_NUMBER(t->partitions) : "the cluster's num.partitions");
+    PLAN_DETAIL(plan, "partitions", "%s",
+                t->partitions > 0 ? TEXT_NUMBER(t->partitions) : "the cluster's num.partitions");
     char *replicas = action_add_detail(plan, "replicas");
     if (t->replicas > 0) {
         text_add(replicas, "%d per partition", (int)t->replicas);
@@ -109,7 +109,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return action_verify_partition_count(m, a->spec.topic, t->partitions, now);
 }
 
-const struct action_ops action_topic_create = {
+ACTION_KIND(action_topic_create) = {
     .name = "topic-create",
     .data_size = sizeof(struct resource_change),
     .parse = parse,
@@ -125,4 +125,3 @@ const struct action_ops action_topic_create = {
     .api = "CreateTopics",
     .irreversible = "the topic may already hold records; remove it with `topic delete`",
 };
-ACTION_REGISTER(action_topic_create);

@@ -52,8 +52,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         TEXT_FORMAT("%d partition%s", t->partition_count, text_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", TEXT_SAFE(spec->topic));
-    text_add(action_add_detail(plan, "with"), "%s and all records%s", before,
-             t->is_tiered ? ", including those in remote storage" : "");
+    PLAN_DETAIL(plan, "with", "%s and all records%s", before,
+                t->is_tiered ? ", including those in remote storage" : "");
     plan->possible = !t->internal;
     const struct list_deleted_topics_response *held = spec->queried;
     if (t->internal) {
@@ -111,9 +111,8 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     .confirm_hint = "y: delete", .send = send_request, .verify = verify, .state_label = "topic",   \
     .failed = "Deletion failed", .api = "DeleteTopics", .undo = undo
 
-const struct action_ops action_topic_delete = {DELETION, .arguments = {action_spec_set_topic},
-                                               .resolve = resolve_deletion};
-ACTION_REGISTER(action_topic_delete);
+ACTION_KIND(action_topic_delete) = {DELETION, .arguments = {action_spec_set_topic},
+                                    .resolve = resolve_deletion};
 const struct action_ops action_topic_hold = {DELETION, .query = query};
 
 /* Adds the obstacles to undeleting `t`, which the options can override. */
@@ -125,14 +124,14 @@ static void review_undelete(struct action_plan *plan, const struct action_spec *
     if (model_find_topic(m, name) != NULL) {
         plan->possible = spec->recovery.replaces;
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
-        text_add(action_add_notice(plan), "Another topic has taken the name. %s",
-                 plan->possible ? "It will be deleted."
-                                : "To delete it, use `topic undelete` with --replace.");
+        PLAN_NOTE(plan, "Another topic has taken the name. %s",
+                  plan->possible ? "It will be deleted."
+                                 : "To delete it, use `topic undelete` with --replace.");
     }
     if (t->lost_partition_count > 0) {
         plan->possible &= spec->recovery.allows_loss;
-        text_add(
-            action_add_notice(plan), "%s",
+        PLAN_NOTE(
+            plan, "%s",
             spec->recovery.allows_loss
                 ? "The lost partitions stay offline until you run `partition elect-unclean`."
                 : "To do without the lost partitions, use `topic undelete` with --allow-loss.");
@@ -157,8 +156,7 @@ static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
             continue;
         }
         if (!purges && plan->row_count > 0) {
-            text_add(action_add_notice(plan),
-                     "An older topic of this name is held too; its id %s selects it.", id);
+            PLAN_NOTE(plan, "An older topic of this name is held too; its id %s selects it.", id);
             break;
         }
         const char *state =

@@ -24,14 +24,13 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
                    false);
     action_warn_replicas(warning, factor, factor + 1, t->min_insync);
     if (plan->possible && warning[0] != '\0') {
-        text_add(action_add_notice(plan), "%s", warning);
+        PLAN_NOTE(plan, "%s", warning);
     }
     return true;
 }
 
-const struct action_ops action_topic_replicas = {.name = "topic-replicas",
-                                                 .data_size = sizeof(int32_t),
-                                                 .arguments = {action_spec_set_topic, set_factor},
-                                                 .plan = plan_replicas,
-                                                 REBALANCE_OPS};
-ACTION_REGISTER(action_topic_replicas);
+ACTION_KIND(action_topic_replicas) = {.name = "topic-replicas",
+                                      .data_size = sizeof(int32_t),
+                                      .arguments = {action_spec_set_topic, set_factor},
+                                      .plan = plan_replicas,
+                                      REBALANCE_OPS};

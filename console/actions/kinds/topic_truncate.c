@@ -82,9 +82,8 @@ static void add_partition(struct action_plan *plan, const struct truncation *to,
         return;
     }
     if (!model_known(start)) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the offsets of partition %d from broker %d.",
-                 (int)p->partition, (int)p->leader);
+        PLAN_WAIT(plan, "Waiting for the offsets of partition %d from broker %d.",
+                  (int)p->partition, (int)p->leader);
         return;
     }
     if (start > p->high_watermark) {
@@ -129,17 +128,15 @@ static void conclude(struct action_plan *plan, const char *confirm_name)
     if (plan->notice[0] != '\0') {
         plan->row_count = plan->change_count = 0;
     } else if (plan->change_count == 0) {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: no record precedes this position.");
+        PLAN_NOTHING_TO_DO(plan, "no record precedes this position.");
     } else {
         int64_t total = 0;
         FOR_EACH(row, plan->rows, plan->row_count) {
             total = model_sum(total, row->after - row->before);
         }
-        text_add(action_add_detail(plan, "records"), "up to %s deleted", TEXT_COUNT(total));
-        plan->possible = true;
-        text_add(plan->notice, "The records will be deleted permanently, even if a consumer has "
-                               "not read them.");
+        PLAN_DETAIL(plan, "records", "up to %s deleted", TEXT_COUNT(total));
+        PLAN_ALLOW(plan, "The records will be deleted permanently, even if a consumer has "
+                         "not read them.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", confirm_name);
     }
 }
@@ -306,7 +303,7 @@ static const char *advise(int16_t code)
     }
 }
 
-const struct action_ops action_topic_truncate = {
+ACTION_KIND(action_topic_truncate) = {
     .name = "topic-truncate",
     .data_size = sizeof(struct truncation),
     .parse = parse,
@@ -328,4 +325,3 @@ const struct action_ops action_topic_truncate = {
     .advice = advise,
     .irreversible = "deleted records cannot be restored",
 };
-ACTION_REGISTER(action_topic_truncate);

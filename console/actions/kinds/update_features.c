@@ -85,20 +85,19 @@ static void add_feature(struct action_plan *plan, const struct model *m, bool up
                             arena_printf(&plan->arena, "%d", (int)to->level));
     char *name = TEXT_SAFE(to->name);
     if (f == NULL) {
-        text_add(action_add_notice(plan),
-                 "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
-                 "list-features`.",
-                 name);
+        PLAN_NOTE(plan,
+                  "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
+                  "list-features`.",
+                  name);
     } else if (level == to->level) {
         row->skip_reason = "unchanged";
         plan->change_count--;
     } else if (to->level < f->min_level || to->level > f->max_level) {
-        text_add(action_add_notice(plan), "Cannot change %s: the brokers support levels %d to %d.",
-                 name, (int)f->min_level, (int)f->max_level);
+        PLAN_NOTE(plan, "Cannot change %s: the brokers support levels %d to %d.", name,
+                  (int)f->min_level, (int)f->max_level);
     } else if ((to->level > level) != upgrades) {
-        text_add(action_add_notice(plan),
-                 "Cannot change %s: its level is %d, so use `cluster %s-feature`.", name,
-                 (int)level, upgrades ? "downgrade" : "upgrade");
+        PLAN_NOTE(plan, "Cannot change %s: its level is %d, so use `cluster %s-feature`.", name,
+                  (int)level, upgrades ? "downgrade" : "upgrade");
     }
 }
 
@@ -109,8 +108,8 @@ static void add_warnings(struct action_plan *plan, bool upgrades)
         if (plan->rows[i].skip_reason == NULL &&
             (strcmp(name, "metadata.version") == 0 || strcmp(name, "kraft.version") == 0)) {
             plan->irreversible = "the controller does not lower metadata.version or kraft.version";
-            text_add(action_add_notice(plan),
-                     "Nodes whose version does not support this %s will no longer start.", name);
+            PLAN_NOTE(plan, "Nodes whose version does not support this %s will no longer start.",
+                      name);
         }
     }
     if (!upgrades) {
@@ -127,8 +126,7 @@ static bool plan_update(struct action_plan *plan, const struct action_spec *spec
     const struct feature_update *u = spec->data;
     text_add(plan->title, "%s features", u->upgrades ? "Upgrade" : "Downgrade");
     if (m->features_read_ms == 0) {
-        plan->pending = true;
-        text_add(plan->notice, "Waiting for the feature levels.");
+        PLAN_WAIT(plan, "Waiting for the feature levels.");
         return true;
     }
     action_resource_begin(plan, u->count + 1);
@@ -139,8 +137,7 @@ static bool plan_update(struct action_plan *plan, const struct action_spec *spec
         }
     }
     if (plan->notice[0] == '\0' && plan->change_count == 0) {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: the features already have these levels.");
+        PLAN_NOTHING_TO_DO(plan, "the features already have these levels.");
     } else if (plan->notice[0] == '\0') {
         plan->possible = true;
         add_warnings(plan, u->upgrades);

@@ -50,9 +50,10 @@ static void warn_if_user_unknown(struct action_plan *plan, const struct model *m
     }
     plan->pending = is_waiting;
     plan->possible = !is_waiting;
-    text_add(action_add_notice(plan), "%s",
-             is_waiting ? "Waiting for the list of users."
-                        : "Check the spelling: no visible SCRAM user, ACL or quota has this name.");
+    PLAN_NOTE(plan, "%s",
+              is_waiting
+                  ? "Waiting for the list of users."
+                  : "Check the spelling: no visible SCRAM user, ACL or quota has this name.");
 }
 
 static bool plan_block(struct action_plan *plan, const struct action_spec *spec,

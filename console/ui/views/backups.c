@@ -40,8 +40,8 @@ static void details(const struct view *v, const struct row *row, struct view_hea
                    r != NULL || error != NULL ? TEXT_FORMAT("topic %s", row->id.name) : NULL);
     view_head_text(out, STYLE_WARNING, error);
     if (r != NULL) {
-        text_add(view_head_line(out, STYLE_NORMAL), "source: cluster %s under the key prefix '%s'",
-                 r->cluster_id, r->key_prefix);
+        HEAD_LINE(out, STYLE_NORMAL, "source: cluster %s under the key prefix '%s'", r->cluster_id,
+                  r->key_prefix);
         view_head_text(out, STYLE_WARNING, r->error);
         int listed = MIN(r->note_count, VIEW_MAX_HEAD_LINES - 1 - out->count);
         FOR_EACH(note, r->notes, listed) {

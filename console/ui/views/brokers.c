@@ -25,11 +25,7 @@ static void state_value(const struct row *row, struct cell *c)
                                                  : STYLE_CRITICAL;
 }
 
-static void style_rack(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    c->style = b->rack == NULL ? STYLE_DIM : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_rack, struct model_broker, it->rack == NULL ? STYLE_DIM : STYLE_NORMAL)
 
 /* Shows how far the broker's leader count is from an even share, such as "+50%". */
 static void skew_value(const struct row *row, struct cell *c)
@@ -72,11 +68,7 @@ static void dirs_value(const struct row *row, struct cell *c)
     }
 }
 
-static void add_age(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    view_add_age(c, b->dirs_read_ms, row->owner);
-}
+DEFINE_CELL(add_age, struct model_broker, view_add_age(c, it->dirs_read_ms, row->owner))
 
 /* Shows whether the broker can restart without making partitions or the quorum unavailable. */
 static void restart_value(const struct row *row, struct cell *c)
@@ -103,10 +95,7 @@ static void restart_value(const struct row *row, struct cell *c)
     }
 }
 
-static void style_response(const struct row *row, struct cell *c)
-{
-    c->style = broker_is_slow(row->item, SLOW_RESPONSES) ? STYLE_WARNING : c->style;
-}
+DEFINE_STYLE(style_response, void, broker_is_slow(it, SLOW_RESPONSES) ? STYLE_WARNING : c->style)
 
 static const struct column columns[] = {
     {FIELD(broker, "broker"), 6, 0, TEXT_RIGHT, 0},

@@ -10,11 +10,8 @@ static void holder_value(const struct row *row, struct cell *c)
     }
 }
 
-static void mark_issuer(const struct row *row, struct cell *c)
-{
-    const struct model_certificate *certificate = row->item;
-    text_add(c->text, "%s", certificate->is_issuer ? " (its CA)" : "");
-}
+DEFINE_CELL(mark_issuer, struct model_certificate,
+            text_add(c->text, "%s", it->is_issuer ? " (its CA)" : ""))
 
 static void state_value(const struct row *row, struct cell *c)
 {

@@ -28,8 +28,7 @@ static void status_value(const struct row *row, struct cell *c)
 static void undo_value(const struct row *row, struct cell *c)
 {
     bool possible = change_undo_obstacle(row->item) == NULL;
-    cell_text(c, possible ? "yes" : "no");
-    c->style = possible ? STYLE_NORMAL : STYLE_DIM;
+    cell_styled(c, possible ? STYLE_NORMAL : STYLE_DIM, possible ? "yes" : "no");
 }
 
 static const struct column list_columns[] = {
@@ -52,10 +51,7 @@ static void load_list(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    return is_incomplete(row->item);
-}
+DEFINE_ROW_TEST(has_problem, void, is_incomplete(it))
 
 static void list_head(const struct view *v, struct view_head *h)
 {
@@ -63,9 +59,8 @@ static void list_head(const struct view *v, struct view_head *h)
         view_head_text(h, STYLE_WARNING, v->history->error.text);
     } else if (v->history != NULL) {
         int older = v->history->older_count;
-        text_add(view_head_line(h, STYLE_DIM),
-                 "Changes made by this user on this machine, newest first.%s",
-                 older > 0 ? TEXT_FORMAT(" %d older journal entries are not listed.", older) : "");
+        HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
+                  older > 0 ? TEXT_FORMAT(" %d older journal entries are not listed.", older) : "");
     }
 }
 
@@ -121,10 +116,7 @@ static void describe_state(const struct row *row, bool after, struct cell *c)
     }
 }
 
-static void before_value(const struct row *row, struct cell *c)
-{
-    describe_state(row, false, c);
-}
+DEFINE_CELL(before_value, void, describe_state(row, false, c))
 
 static void after_value(const struct row *row, struct cell *c)
 {
@@ -138,13 +130,12 @@ static void note_value(const struct row *row, struct cell *c)
 {
     const struct action_row *planned = row->item;
     if (planned == NULL) {
-        text_add(c->text, "left out: %s", ((const struct action_omission *)row->owner)->reason);
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, "left out: %s",
+                 ((const struct action_omission *)row->owner)->reason);
     } else if (planned->skip_reason != NULL) {
         text_add(c->text, "skipped: %s", planned->skip_reason);
     } else if (planned->state == ACTION_ROW_FAILED) {
-        text_add(c->text, "failed");
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, "failed");
     }
 }
 
@@ -170,11 +161,7 @@ static void load_details(struct view *v)
     }
 }
 
-static bool is_not_applied(const struct row *row)
-{
-    const struct action_row *planned = row->item;
-    return planned == NULL || planned->state == ACTION_ROW_FAILED;
-}
+DEFINE_ROW_TEST(is_not_applied, struct action_row, it == NULL || it->state == ACTION_ROW_FAILED)
 
 static void details_head(const struct view *v, struct view_head *h)
 {
@@ -185,14 +172,14 @@ static void details_head(const struct view *v, struct view_head *h)
     const struct change *c = &v->history->changes[0];
     const struct journal_entry *r = c->entry;
     const char *obstacle = change_undo_obstacle(c);
-    text_add(view_head_line(h, STYLE_TITLE), "%s", r->title);
-    text_add(view_head_line(h, STYLE_NORMAL), "started %s by %s on cluster %s",
-             time_format_local(r->started_ms, TEXT_BUFFER), r->user, r->cluster_id);
+    HEAD_LINE(h, STYLE_TITLE, "%s", r->title);
+    HEAD_LINE(h, STYLE_NORMAL, "started %s by %s on cluster %s",
+              time_format_local(r->started_ms, TEXT_BUFFER), r->user, r->cluster_id);
     text_add(view_head_line(h, is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL), "status: %s%s%s",
              change_status(c), r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
-    text_add(view_head_line(h, STYLE_NORMAL),
-             obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
-             obstacle == NULL ? r->id : obstacle);
+    HEAD_LINE(h, STYLE_NORMAL,
+              obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
+              obstacle == NULL ? r->id : obstacle);
     if (v->opened_from != NULL && table_selected(&v->table) != NULL) {
         /* A narrow screen cuts the note in the table. */
         note_value(table_selected(&v->table), &h->lines[h->count++]);

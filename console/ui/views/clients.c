@@ -18,11 +18,8 @@ static void id_value(const struct row *row, struct cell *c)
                                                       : STYLE_NORMAL;
 }
 
-static void style_kind(const struct row *row, struct cell *c)
-{
-    const struct model_client *client = row->item;
-    c->style = client->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_kind, struct model_client,
+             it->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL)
 
 static int64_t reported_of(const struct model_client *client, enum client_reported measure)
 {
@@ -44,13 +41,11 @@ static void partition_name_value(const struct row *row, struct cell *c)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    return rate_of(row, CLIENT_ERRORS) > 0 || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
-           reported_of(row->item, CLIENT_REPORTED_ERROR_RATE) > 0 ||
-           reported_of(row->item, CLIENT_REPORTED_RETRY_RATE) > 0 ||
-           client_is_flooding(row->owner, row->item);
-}
+DEFINE_ROW_TEST(has_problem, void,
+                rate_of(row, CLIENT_ERRORS) > 0 || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
+                    reported_of(it, CLIENT_REPORTED_ERROR_RATE) > 0 ||
+                    reported_of(it, CLIENT_REPORTED_RETRY_RATE) > 0 ||
+                    client_is_flooding(row->owner, it))
 
 static void state_value(const struct row *row, struct cell *c)
 {
@@ -155,13 +150,12 @@ static void list_header(const struct view *v, struct view_head *h)
                 count++;
             }
         }
-        text_add(view_head_line(h, STYLE_NORMAL), "%s application client%s%s", TEXT_COUNT(count),
-                 count == 1 ? "" : "s", count > 0 ? add_traffic(&total, TEXT_FORMAT(": ")) : "");
+        HEAD_LINE(h, STYLE_NORMAL, "%s application client%s%s", TEXT_COUNT(count),
+                  text_plural(count), count > 0 ? add_traffic(&total, TEXT_FORMAT(": ")) : "");
     }
     if (all->omitted_count > 0 || client_load(&all->omitted) > 0) {
-        text_add(view_head_line(h, STYLE_NORMAL),
-                 "not listed, because there are too many clients: %s",
-                 add_traffic(&all->omitted, TEXT_BUFFER));
+        HEAD_LINE(h, STYLE_NORMAL, "not listed, because there are too many clients: %s",
+                  add_traffic(&all->omitted, TEXT_BUFFER));
     }
     view_head_text(h, STYLE_DIM, clients_describe_gap(v->model, gap) ? gap : NULL);
 }
@@ -200,12 +194,10 @@ const struct view_ops view_clients = {
 /* The partition numbers of a topic's total, and of the traffic that no row lists. */
 enum { WHOLE_TOPIC = -1, UNLISTED = -2 };
 
-static void style_topic(const struct row *row, struct cell *c)
-{
-    c->style = row->id.number == WHOLE_TOPIC ? STYLE_EMPHASIS
-               : row->id.number == UNLISTED  ? STYLE_DIM
-                                             : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_topic, void,
+             row->id.number == WHOLE_TOPIC ? STYLE_EMPHASIS
+             : row->id.number == UNLISTED  ? STYLE_DIM
+                                           : STYLE_NORMAL)
 
 static void number_value(const struct row *row, struct cell *c)
 {
@@ -312,8 +304,8 @@ static void load_detail(struct view *v)
 
 static void describe_connections(const struct model_client *c, char out[TEXT_MAX])
 {
-    text_add(out, "%s, %s connection%s", c->software != NULL ? c->software : "unknown library",
-             TEXT_COUNT(c->connections), c->connections == 1 ? "" : "s");
+    text_add(out, "%s, %s connection%s", text_or(c->software, "unknown library"),
+             TEXT_COUNT(c->connections), text_plural(c->connections));
     if (c->rates.milli[CLIENT_CONNECTIONS_OPENED] > 0) {
         text_add(out, " (%s new/s)",
                  text_group_digits(TEXT_RATE(c->rates.milli[CLIENT_CONNECTIONS_OPENED])));
@@ -361,9 +353,8 @@ static void detail_header(const struct view *v, struct view_head *h)
         return;
     }
     if (c->user == NULL) {
-        text_add(view_head_line(h, STYLE_NORMAL),
-                 "client id %s at %s; rates are those of its commits",
-                 client_label(c->client_id, TEXT_BUFFER), c->host);
+        HEAD_LINE(h, STYLE_NORMAL, "client id %s at %s; rates are those of its commits",
+                  client_label(c->client_id, TEXT_BUFFER), c->host);
     } else {
         describe_connections(c, view_head_line(h, STYLE_NORMAL));
     }

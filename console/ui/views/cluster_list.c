@@ -28,11 +28,7 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct view_context *x = row->item;
-    return x->unreachable || x->health != MODEL_HEALTH_OK;
-}
+DEFINE_ROW_TEST(has_problem, struct view_context, it->unreachable || it->health != MODEL_HEALTH_OK)
 
 static void header_line(const struct view *v, struct view_head *h)
 {

@@ -28,8 +28,7 @@ static void value_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     if (l->differs) {
-        cell_text(c, l->values);
-        c->style = l->per_broker ? STYLE_NORMAL : STYLE_WARNING;
+        cell_styled(c, l->per_broker ? STYLE_NORMAL : STYLE_WARNING, l->values);
         return;
     }
     const char *none = l->setting->sensitive ? "(hidden)" : glyph(GLYPH_NONE);
@@ -51,22 +50,10 @@ static void fallback_value(const struct row *row, struct cell *c)
     c->style = STYLE_DIM;
 }
 
-static void style_source(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    c->style = l->setting->set ? STYLE_NORMAL : STYLE_DIM;
-}
-
-static void change_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_styled(c, STYLE_DIM, l->setting->read_only ? "restart" : "live");
-}
-
-static const void *setting_of(const struct row *row)
-{
-    return ((const struct line *)row->item)->setting;
-}
+DEFINE_STYLE(style_source, struct line, it->setting->set ? STYLE_NORMAL : STYLE_DIM)
+DEFINE_CELL(change_value, struct line,
+            cell_styled(c, STYLE_DIM, it->setting->read_only ? "restart" : "live"))
+DEFINE_ROW_ITEM(setting_of, struct line, it->setting)
 
 static const struct column columns[] = {
     {FIELD(setting, "name"), 42, 60, TEXT_LEFT, 0, .item = setting_of},
@@ -86,8 +73,8 @@ static void compare_brokers(const struct model *m, const char *name, struct line
             continue;
         }
         first = first == NULL ? s : first;
-        const char *value = s->value == NULL ? glyph(GLYPH_NONE) : s->value;
-        const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
+        const char *value = text_or(s->value, glyph(GLYPH_NONE));
+        const char *other = text_or(first->value, glyph(GLYPH_NONE));
         l->differs |= strcmp(value, other) != 0;
         text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)m->brokers[i].id,
                  readable(name, value, TEXT_BUFFER));
@@ -143,11 +130,7 @@ static void load(struct view *v)
 
 /* Selects the configs to show in "problems only" mode: those that are overridden, and those that
  * unexpectedly differ between brokers. */
-static bool has_problem(const struct row *row)
-{
-    const struct line *l = row->item;
-    return l->setting->set || (l->differs && !l->per_broker);
-}
+DEFINE_ROW_TEST(has_problem, struct line, it->setting->set || (it->differs && !it->per_broker))
 
 static void header_line(const struct view *v, struct view_head *h)
 {

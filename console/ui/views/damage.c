@@ -3,11 +3,8 @@
 
 #include "console/ui/views/view.h"
 
-static void style_state(const struct row *row, struct cell *c)
-{
-    const struct damaged_range *r = row->item;
-    c->style = r->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL;
-}
+DEFINE_STYLE(style_state, struct damaged_range,
+             it->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL)
 
 static void file_value(const struct row *row, struct cell *c)
 {
@@ -64,10 +61,7 @@ static void head(const struct view *v, struct view_head *h)
     view_head_text(h, STYLE_WARNING, text);
 }
 
-static bool is_unrepairable(const struct row *row)
-{
-    return damage_reason(row->item) == MODEL_REASON_UNREPAIRABLE;
-}
+DEFINE_ROW_TEST(is_unrepairable, void, damage_reason(it) == MODEL_REASON_UNREPAIRABLE)
 
 const struct view_ops view_damage = {
     .name = "damage",

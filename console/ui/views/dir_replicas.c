@@ -65,10 +65,7 @@ static void head(const struct view *v, struct view_head *h)
     }
 }
 
-static bool is_moving(const struct row *row)
-{
-    return locate(row).future != NULL;
-}
+DEFINE_ROW_TEST(is_moving, void, locate(row).future != NULL)
 
 const struct view_ops view_dir_replicas = {
     .name = "replicas",

@@ -41,11 +41,7 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct model_event *e = row->item;
-    return e->severity != MODEL_HEALTH_OK;
-}
+DEFINE_ROW_TEST(has_problem, struct model_event, it->severity != MODEL_HEALTH_OK)
 
 static void header_line(const struct view *v, struct view_head *h)
 {

@@ -1,11 +1,8 @@
 /* The features view: the cluster's feature levels (KIP-584), and those that one broker supports. */
 #include "console/ui/views/view.h"
 
-static void style_level(const struct row *row, struct cell *c)
-{
-    const struct model_feature *f = row->item;
-    c->style = f->level < f->max_level ? STYLE_EMPHASIS : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_level, struct model_feature,
+             it->level < it->max_level ? STYLE_EMPHASIS : STYLE_NORMAL)
 
 static const struct column columns[] = {
     {FIELD(feature, "name"), 16, 60, TEXT_LEFT, 0},
@@ -25,7 +22,7 @@ static void header_line(const struct view *v, struct view_head *h)
 {
     const char *error = v->model->parts[MODEL_SETTINGS].error;
     if (v->model->features_read_ms == 0) {
-        view_head_text(h, STYLE_NORMAL, error != NULL ? error : "waiting for the feature levels");
+        view_head_text(h, STYLE_NORMAL, text_or(error, "waiting for the feature levels"));
     }
 }
 

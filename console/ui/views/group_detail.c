@@ -18,16 +18,8 @@ struct line {
     bool stale;       /* The group's offsets are too old to have a status. */
 };
 
-static const void *offset_of(const struct row *row)
-{
-    return ((const struct line *)row->item)->offset;
-}
-
-static void style_topic(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    c->style = l->offset == NULL ? STYLE_DIM : STYLE_NORMAL;
-}
+DEFINE_ROW_ITEM(offset_of, struct line, it->offset)
+DEFINE_STYLE(style_topic, struct line, it->offset == NULL ? STYLE_DIM : STYLE_NORMAL)
 
 /* Without a commit, the lag is at most the whole log. */
 static void show_unread(const struct row *row, struct cell *c)
@@ -64,8 +56,7 @@ static void status_value(const struct row *row, struct cell *c)
     } else if (model_at_marker(row->owner, o)) {
         cell_styled(c, STYLE_GOOD, "ok (txn marker)");
     } else {
-        cell_text(c, model_offset_status(o, TEXT_BUFFER));
-        c->style = view_progress_style(o->progress);
+        cell_styled(c, view_progress_style(o->progress), model_offset_status(o, TEXT_BUFFER));
     }
 }
 
@@ -75,8 +66,7 @@ void group_detail_client(struct cell *c, const struct model_group *g,
     cell_text(c, member == NULL ? glyph(GLYPH_NONE) : member->client_id);
     c->style = member == NULL ? STYLE_DIM : STYLE_NORMAL;
     if (member != NULL && group_waits_for(g, member)) {
-        text_add(c->text, " (awaited)");
-        c->style = STYLE_NOTICE;
+        CELL_ADD(c, STYLE_NOTICE, " (awaited)");
     }
 }
 
@@ -89,23 +79,11 @@ static void client_value(const struct row *row, struct cell *c)
     }
 }
 
-static void member_count_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->offset == NULL ? MODEL_NONE : l->member_count);
-}
-
-static void host_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_text(c, l->member == NULL ? "" : l->member->host);
-}
-
-static void member_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_text(c, l->member == NULL ? "" : l->member->member_id);
-}
+DEFINE_CELL(member_count_value, struct line,
+            cell_number(c, it->offset == NULL ? MODEL_NONE : it->member_count))
+DEFINE_CELL(host_value, struct line, cell_text(c, it->member == NULL ? "" : it->member->host))
+DEFINE_CELL(member_value, struct line,
+            cell_text(c, it->member == NULL ? "" : it->member->member_id))
 
 static const struct column columns[] = {
     {FIELD(offset, "topic"), 12, 0, TEXT_NAME, 0, style_topic, .item = offset_of},
@@ -254,8 +232,7 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
 
 static void summarize(const struct model_group *g, struct cell *line)
 {
-    text_add(line->text, "state %.40s, members %s",
-             g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
+    text_add(line->text, "state %.40s, members %s", text_or(g->state, glyph(GLYPH_MISSING)),
              TEXT_COUNT(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN));
     if (g->topology != NULL) {
         text_add(line->text, ", processes %s", TEXT_COUNT(g->topology->process_count));
@@ -269,7 +246,7 @@ static void summarize(const struct model_group *g, struct cell *line)
         text_add(line->text, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
     }
     text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
-             g->type == NULL ? glyph(GLYPH_MISSING) : g->type,
+             text_or(g->type, glyph(GLYPH_MISSING)),
              g->protocol == NULL      ? glyph(GLYPH_MISSING)
              : g->protocol[0] == '\0' ? glyph(GLYPH_NONE)
                                       : g->protocol);
@@ -277,8 +254,7 @@ static void summarize(const struct model_group *g, struct cell *line)
         text_add(line->text, ", epoch %d", (int)g->epoch);
     }
     if (g->error != NULL) {
-        text_add(line->text, "; %.200s", g->error);
-        line->style = STYLE_WARNING;
+        CELL_ADD(line, STYLE_WARNING, "; %.200s", g->error);
     }
 }
 
@@ -297,14 +273,13 @@ void group_detail_head(const struct view *v, struct view_head *h)
         !group_type_of(g)->has_topology) {
         view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");
     } else if (model_sample_is_stale(v->model, g->offsets_read_ms)) {
-        text_add(view_head_line(h, STYLE_WARNING),
-                 "data is %s old: waiting for the group coordinator",
-                 TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
+        HEAD_LINE(h, STYLE_WARNING, "data is %s old: waiting for the group coordinator",
+                  TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
     } else {
         view_head_text(h, STYLE_NOTICE, describe_problem(g, TEXT_BUFFER));
     }
     if (g->obstacle != NULL) {
-        text_add(view_head_line(h, STYLE_NORMAL), "remedy: %s", group_obstacle_remedy(g->obstacle));
+        HEAD_LINE(h, STYLE_NORMAL, "remedy: %s", group_obstacle_remedy(g->obstacle));
     }
 }
 

@@ -12,20 +12,9 @@ struct line {
     int standby_tasks; /* With the warm-up tasks. */
 };
 
-static const void *member_of(const struct row *row)
-{
-    return ((const struct line *)row->item)->member;
-}
-
-static void client_value(const struct row *row, struct cell *c)
-{
-    group_detail_client(c, row->owner, member_of(row));
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    cell_value(c, UNIT_COUNT, ((const struct line *)row->item)->lag);
-}
+DEFINE_ROW_ITEM(member_of, struct line, it->member)
+DEFINE_CELL(client_value, void, group_detail_client(c, row->owner, member_of(row)))
+DEFINE_CELL(lag_value, struct line, cell_value(c, UNIT_COUNT, it->lag))
 
 static bool follows(const struct model_assigned *a, const struct model_assigned *previous)
 {

@@ -8,16 +8,8 @@ static const void *member_of(const struct row *row)
     return &g->members[((const struct model_task *)row->item)->member];
 }
 
-static void style_role(const struct row *row, struct cell *c)
-{
-    const struct model_task *task = row->item;
-    c->style = task->role == TASK_ACTIVE ? STYLE_NORMAL : STYLE_DIM;
-}
-
-static void client_value(const struct row *row, struct cell *c)
-{
-    group_detail_client(c, row->owner, member_of(row));
-}
+DEFINE_STYLE(style_role, struct model_task, it->role == TASK_ACTIVE ? STYLE_NORMAL : STYLE_DIM)
+DEFINE_CELL(client_value, void, group_detail_client(c, row->owner, member_of(row)))
 
 static void input_value(const struct row *row, struct cell *c)
 {
@@ -58,11 +50,8 @@ static void load(struct view *v)
     }
 }
 
-static bool has_lag(const struct row *row)
-{
-    return topology_task_lag(row->owner, row->item).number > 0 ||
-           topology_changelog_lag(row->item) > 0;
-}
+DEFINE_ROW_TEST(has_lag, void,
+                topology_task_lag(row->owner, it).number > 0 || topology_changelog_lag(it) > 0)
 
 const struct view_ops view_group_tasks = {
     .name = "tasks of group",

@@ -7,11 +7,9 @@ struct line {
     int32_t partitions; /* 0 if the topic does not exist. */
 };
 
-static bool has_problem(const struct row *row)
-{
-    const struct line *l = row->item;
-    return l->partitions == 0 || (l->topic->required > 0 && l->topic->required != l->partitions);
-}
+DEFINE_ROW_TEST(has_problem, struct line,
+                it->partitions == 0 ||
+                    (it->topic->required > 0 && it->topic->required != it->partitions))
 
 static void status_value(const struct row *row, struct cell *c)
 {
@@ -24,10 +22,7 @@ static void status_value(const struct row *row, struct cell *c)
     c->style = is_wrong ? STYLE_NOTICE : STYLE_GOOD;
 }
 
-static const void *topic_of(const struct row *row)
-{
-    return ((const struct line *)row->item)->topic;
-}
+DEFINE_ROW_ITEM(topic_of, struct line, it->topic)
 
 static const struct column columns[] = {
     {FIELD(subtopology, "id"), 3, 24, TEXT_NAME, 0, .item = view_row_owner},

@@ -4,17 +4,11 @@
 #include "console/model/group_type.h"
 #include "console/model/totals.h"
 
-static void protocol_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_text(c, g->protocol != NULL && g->protocol[0] == '\0' ? glyph(GLYPH_NONE) : g->protocol);
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    text_add(c->text, "%s", c->number > 0 ? view_trend_arrow(g->lag_trend) : "");
-}
+DEFINE_CELL(protocol_value, struct model_group,
+            cell_text(c, it->protocol != NULL && it->protocol[0] == '\0' ? glyph(GLYPH_NONE)
+                                                                         : it->protocol))
+DEFINE_CELL(lag_value, struct model_group,
+            text_add(c->text, "%s", c->number > 0 ? view_trend_arrow(it->lag_trend) : ""))
 
 static void progress_value(const struct row *row, struct cell *c)
 {
@@ -72,13 +66,10 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct model_group *g = row->item;
-    return !g->muted &&
-           (g->progress > MODEL_KEEPS_UP || g->error != NULL || g->members_behind > 0 ||
-            g->in_outage || (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0));
-}
+DEFINE_ROW_TEST(has_problem, struct model_group,
+                !it->muted && (it->progress > MODEL_KEEPS_UP || it->error != NULL ||
+                               it->members_behind > 0 || it->in_outage ||
+                               (it->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(it) > 0)))
 
 static const struct model_offset *group_offset(UNUSED const struct view *v, const struct row *row)
 {

@@ -4,18 +4,11 @@
 #include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
-static bool is_blocked(const struct row *row)
-{
-    return ((const struct model_goal *)row->item)->obstacle_count > 0;
-}
-
-static void style_state(const struct row *row, struct cell *c)
-{
-    const struct model_goal *g = row->item;
-    c->style = is_blocked(row)                 ? STYLE_WARNING
-               : g->state == HEALING_GOAL_DONE ? STYLE_GOOD
-                                               : STYLE_NOTICE;
-}
+DEFINE_ROW_TEST(is_blocked, struct model_goal, it->obstacle_count > 0)
+DEFINE_STYLE(style_state, struct model_goal,
+             is_blocked(row)                  ? STYLE_WARNING
+             : it->state == HEALING_GOAL_DONE ? STYLE_GOOD
+                                              : STYLE_NOTICE)
 
 static const struct column columns[] = {
     {FIELD(goal, "goal"), 9, 9, TEXT_LEFT, 0},
@@ -51,19 +44,18 @@ static void head(const struct view *v, struct view_head *out)
         return;
     }
     bool is_active = h->state == HEALING_ACTIVE;
-    text_add(view_head_line(out, is_active ? STYLE_NORMAL : STYLE_WARNING),
-             "self-healing is %s: %s", healing_state_name((int)h->state),
-             is_active
-                 ? TEXT_FORMAT("up to %s moves and by default %s/s per broker",
-                               TEXT_COUNT(h->max_moves_per_broker), TEXT_SIZE(h->max_bytes_per_s))
-                 : h->state_reason);
-    text_add(view_head_line(out, STYLE_DIM),
-             "rebuild after %s: %s   rack: %s   disk over %s%%: %s   fill: %s",
-             TEXT_AGE(MAX(h->rebuild_delay_ms, 0)),
-             healing_mode_name((int)h->modes[HEALING_REBUILD]),
-             healing_mode_name((int)h->modes[HEALING_RACK]), TEXT_NUMBER(h->disk_threshold_percent),
-             healing_mode_name((int)h->modes[HEALING_DISK]),
-             healing_mode_name((int)h->modes[HEALING_FILL]));
+    HEAD_LINE(out, is_active ? STYLE_NORMAL : STYLE_WARNING, "self-healing is %s: %s",
+              healing_state_name((int)h->state),
+              is_active
+                  ? TEXT_FORMAT("up to %s moves and by default %s/s per broker",
+                                TEXT_COUNT(h->max_moves_per_broker), TEXT_SIZE(h->max_bytes_per_s))
+                  : h->state_reason);
+    HEAD_LINE(
+        out, STYLE_DIM, "rebuild after %s: %s   rack: %s   disk over %s%%: %s   fill: %s",
+        TEXT_AGE(MAX(h->rebuild_delay_ms, 0)), healing_mode_name((int)h->modes[HEALING_REBUILD]),
+        healing_mode_name((int)h->modes[HEALING_RACK]), TEXT_NUMBER(h->disk_threshold_percent),
+        healing_mode_name((int)h->modes[HEALING_DISK]),
+        healing_mode_name((int)h->modes[HEALING_FILL]));
     char marks[TEXT_MAX] = "";
     FOR_EACH(mark, h->marks, h->mark_count) {
         text_add(marks, "%s broker %d for %s", marks[0] == '\0' ? "in maintenance:" : ",",
@@ -76,27 +68,26 @@ static void describe_goal(const struct model_goal *g, struct view_head *out)
 {
     enum { MAX_OBSTACLES = 8, METER_CELLS = 10 };
     struct model_cause cause = model_goal_cause(g);
-    text_add(view_head_line(out, STYLE_NORMAL), "%s: %s",
-             healing_goal_name(g->trigger, g->broker).text, g->reason);
+    HEAD_LINE(out, STYLE_NORMAL, "%s: %s", healing_goal_name(g->trigger, g->broker).text,
+              g->reason);
     view_head_text(out, STYLE_NORMAL, g->state == HEALING_GOAL_WAITING ? cause.symptoms : NULL);
     view_head_text(out, STYLE_NOTICE, g->state == HEALING_GOAL_BLOCKED ? NULL : cause.remedy);
     FOR_EACH(o, g->obstacles, MIN(g->obstacle_count, MAX_OBSTACLES)) {
-        text_add(view_head_line(out, STYLE_WARNING), "blocked: %s; %s",
-                 model_obstacle_text(o, TEXT_BUFFER), o->remedy);
+        HEAD_LINE(out, STYLE_WARNING, "blocked: %s; %s", model_obstacle_text(o, TEXT_BUFFER),
+                  o->remedy);
     }
     int listed = MIN(g->move_count, VIEW_MAX_HEAD_LINES - 1 - out->count);
     FOR_EACH(move, g->moves, listed) {
-        text_add(view_head_line(out, move->running ? STYLE_NORMAL : STYLE_DIM),
-                 "%-15s %10s  %s -> %s  %s-%d",
-                 move->running ? meter_with_percent(move->copied_bytes, move->size_bytes,
-                                                    METER_CELLS, TEXT_BUFFER)
-                               : "planned",
-                 TEXT_SIZE(move->size_bytes), move->original, move->target, move->topic,
-                 (int)move->partition);
+        HEAD_LINE(out, move->running ? STYLE_NORMAL : STYLE_DIM, "%-15s %10s  %s -> %s  %s-%d",
+                  move->running ? meter_with_percent(move->copied_bytes, move->size_bytes,
+                                                     METER_CELLS, TEXT_BUFFER)
+                                : "planned",
+                  TEXT_SIZE(move->size_bytes), move->original, move->target, move->topic,
+                  (int)move->partition);
     }
     if (g->moves_running + g->moves_waiting > listed) {
-        text_add(view_head_line(out, STYLE_DIM), "and %s more",
-                 TEXT_COUNT(g->moves_running + g->moves_waiting - listed));
+        HEAD_LINE(out, STYLE_DIM, "and %s more",
+                  TEXT_COUNT(g->moves_running + g->moves_waiting - listed));
     }
 }
 
@@ -109,8 +100,8 @@ static void details(const struct view *v, const struct row *row, struct view_hea
     }
     view_head_text(out, STYLE_NORMAL, h->decision_count > 0 ? "recent decisions" : NULL);
     FOR_EACH(d, h->decisions, MIN(h->decision_count, VIEW_MAX_HEAD_LINES - 1)) {
-        text_add(view_head_line(out, STYLE_NORMAL), "%3s ago  %s",
-                 TEXT_AGE(MAX(model_now_ms(v->model) - d->at_ms, 0)), d->text);
+        HEAD_LINE(out, STYLE_NORMAL, "%3s ago  %s",
+                  TEXT_AGE(MAX(model_now_ms(v->model) - d->at_ms, 0)), d->text);
     }
 }
 

@@ -24,7 +24,6 @@ struct term {
 
 static void keys_value(const struct row *row, struct cell *c)
 {
-    char name[16];
     if (row->id.number == IS_HEADING) {
         cell_styled(c, STYLE_TITLE, row->id.name);
     } else if (row->id.number == IS_SECTION) {
@@ -33,12 +32,11 @@ static void keys_value(const struct row *row, struct cell *c)
         text_add(c->text, "  %s", row->id.name);
         c->style = ((const struct term *)row->item)->style;
     } else if (row->id.number == IS_COMMAND || row->id.number == IS_ALIAS) {
-        text_add(c->text, "  :%s", row->id.name);
-        c->style = STYLE_KEY;
+        CELL_ADD(c, STYLE_KEY, "  :%s", row->id.name);
     } else {
         const struct key_binding *b = row->item;
         for (int i = 0; i < 4 && b->keys[i] != 0; i++) {
-            text_add(c->text, "  %s", keys_name(b->keys[i], name));
+            text_add(c->text, "  %s", keys_name(b->keys[i], TEXT_BUFFER));
         }
         c->style = STYLE_KEY;
     }
@@ -55,7 +53,7 @@ static void help_value(const struct row *row, struct cell *c)
     } else if (row->id.number == IS_TERM) {
         cell_text(c, ((const struct term *)row->item)->meaning);
     } else if (row->id.number <= IS_SECTION) {
-        cell_styled(c, STYLE_DIM, row->item != NULL ? row->item : "");
+        cell_styled(c, STYLE_DIM, text_or(row->item, ""));
     } else {
         cell_text(c, ((const struct key_binding *)row->item)->help);
         c->style = row->id.number == IS_KEY_OF_OTHER_SCREENS ? STYLE_DIM : STYLE_NORMAL;

@@ -106,12 +106,9 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct model_dir *d = row->item;
-    return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ||
-           count_damaged(d) > 0;
-}
+DEFINE_ROW_TEST(has_problem, struct model_dir,
+                it->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, it) ||
+                    count_damaged(it) > 0)
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",

@@ -39,13 +39,12 @@ static void add_field(struct message_lines *lines, const char *name,
         text_add(title, "%s: null", name);
     } else {
         text_add(title, "%s, %s byte%s%s", name, TEXT_COUNT(field->raw.size),
-                 field->raw.size == 1 ? "" : "s", data.size > max_bytes ? " (truncated)" : "");
+                 text_plural(field->raw.size), data.size > max_bytes ? " (truncated)" : "");
     }
     if (field->schema_id > 0) {
         text_add(title, ", schema %d", (int)field->schema_id);
     } else if (!uuid_is_zero(&field->schema_guid)) {
-        char guid[MESSAGE_GUID_BYTES];
-        text_add(title, ", schema %s", message_format_guid(&field->schema_guid, guid));
+        text_add(title, ", schema %s", message_format_guid(&field->schema_guid, TEXT_BUFFER));
     }
     add_text(lines, STYLE_TITLE, title);
     record_format_full(data, max_bytes, format, &body);
@@ -83,12 +82,7 @@ void message_describe(const struct message *m, char out[TEXT_MAX])
     }
 }
 
-static void line_value(const struct row *row, struct cell *c)
-{
-    const struct message_line *line = row->item;
-    cell_text(c, line->text);
-    c->style = line->style;
-}
+DEFINE_CELL(line_value, struct message_line, cell_styled(c, it->style, it->text))
 
 static const struct column columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = line_value}};
 
@@ -129,16 +123,15 @@ static void draft_head(const struct view *v, struct view_head *h)
     view_head_text(h, STYLE_WARNING,
                    "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
     if (m->partition != ANY_PARTITION) {
-        text_add(view_head_line(h, STYLE_NORMAL), "to %s-%d", v->scope.topic, (int)m->partition);
+        HEAD_LINE(h, STYLE_NORMAL, "to %s-%d", v->scope.topic, (int)m->partition);
     } else {
-        text_add(view_head_line(h, STYLE_NORMAL), "to %s, in %s", v->scope.topic,
-                 m->key.raw.size < 0 ? "any partition"
-                                     : "the partition that Java clients choose for this key");
+        HEAD_LINE(h, STYLE_NORMAL, "to %s, in %s", v->scope.topic,
+                  m->key.raw.size < 0 ? "any partition"
+                                      : "the partition that Java clients choose for this key");
     }
     if (message_is_dirty(m)) {
-        text_add(view_head_line(h, STYLE_WARNING),
-                 "The original is %s, but every consumer will see this copy.",
-                 message_status_name(m));
+        HEAD_LINE(h, STYLE_WARNING, "The original is %s, but every consumer will see this copy.",
+                  message_status_name(m));
     }
 }
 

@@ -39,8 +39,7 @@ static void value_value(const struct row *row, struct cell *c)
     const struct message_field projection = {.raw = m->projection};
     const struct message_field *value = m->projection.size > 0 ? &projection : &m->value;
     if (m->is_marker) {
-        text_add(c->text, "(%s)", message_marker_name(m));
-        c->style = STYLE_DIM;
+        CELL_ADD(c, STYLE_DIM, "(%s)", message_marker_name(m));
     } else if (message_is_dirty(m)) {
         text_add(c->text, "[%s] ", message_status_name(m));
         add_field(row->owner, value, c);
@@ -58,11 +57,8 @@ static void headers_value(const struct row *row, struct cell *c)
     text_add(c->text, "%s", (char *)line.data);
 }
 
-static void size_value(const struct row *row, struct cell *c)
-{
-    const struct message *m = row->item;
-    cell_size(c, m->value.raw.size < 0 ? MODEL_NONE : m->value.raw.size);
-}
+DEFINE_CELL(size_value, struct message,
+            cell_size(c, it->value.raw.size < 0 ? MODEL_NONE : it->value.raw.size))
 
 static const struct column columns[] = {
     {"part", 4, 0, TEXT_RIGHT, 0, SHOW(message, partition, ID)},
@@ -124,9 +120,9 @@ static void add_progress(const struct record_list *list, struct cell *line)
         if (full) {
             text_add(line->text, "New records are not being read. End: continue");
         } else if (unread > RECORD_LIST_MAX_RECORDS) {
-            text_add(line->text, "The list is at least %s offsets behind. r: skip to the end",
+            CELL_ADD(line, STYLE_WARNING,
+                     "The list is at least %s offsets behind. r: skip to the end",
                      TEXT_COUNT(unread));
-            line->style = STYLE_WARNING;
         }
         return;
     }
@@ -152,8 +148,8 @@ static void head(const struct view *v, struct view_head *h)
     add_progress(v->records, &progress);
     view_head_text(h, progress.style, progress.text);
     if (r->problem_count > 1) {
-        text_add(view_head_line(h, STYLE_CRITICAL), "%s (first of %s problems)", r->problem,
-                 TEXT_COUNT(r->problem_count));
+        HEAD_LINE(h, STYLE_CRITICAL, "%s (first of %s problems)", r->problem,
+                  TEXT_COUNT(r->problem_count));
     } else {
         view_head_text(h, STYLE_CRITICAL, r->problem);
     }

@@ -9,11 +9,7 @@
 #include "console/model/health_conditions.h"
 #include "console/ui/views/overview_internal.h"
 
-static bool has_problem(const struct row *row)
-{
-    const struct overview_line *l = row->item;
-    return l->cause.reason != MODEL_REASON_NONE;
-}
+DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REASON_NONE)
 
 static void severity_value(const struct row *row, struct cell *c)
 {
@@ -22,11 +18,7 @@ static void severity_value(const struct row *row, struct cell *c)
     cell_sort_by(c, (int64_t)l->cause.severity);
 }
 
-static void what_value(const struct row *row, struct cell *c)
-{
-    const struct overview_line *l = row->item;
-    model_cause_text(&l->cause, c->text);
-}
+DEFINE_CELL(what_value, struct overview_line, model_cause_text(&it->cause, c->text))
 
 /* A ">" prefix, as in ">3m", means that the problem already existed when the console started. */
 void overview_since_value(const struct row *row, struct cell *c)
@@ -40,11 +32,7 @@ void overview_since_value(const struct row *row, struct cell *c)
     }
 }
 
-static void remedy_value(const struct row *row, struct cell *c)
-{
-    const struct overview_line *l = row->item;
-    cell_text(c, l->cause.remedy);
-}
+DEFINE_CELL(remedy_value, struct overview_line, cell_text(c, it->cause.remedy))
 
 static const struct column columns[] = {
     {"severity", 8, 0, TEXT_LEFT, 0, .value = severity_value},
@@ -88,7 +76,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
             describe_quorum(v->model, lines[i].cause.what);
         } else {
             text_add(lines[i].cause.what, "%s %s%s", TEXT_COUNT(totals[i].count), totals[i].noun,
-                     totals[i].count == 1 ? "" : "s");
+                     text_plural(totals[i].count));
         }
         table_add(&v->table, (struct row){{totals[i].noun, 0}, &lines[i], v->model});
     }
@@ -180,8 +168,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 
 static void header_line(const struct view *v, struct view_head *h)
 {
-    text_add(view_head_line(h, STYLE_NORMAL), "health   %s",
-             model_health_name(model_evaluate_health(v->model)));
+    HEAD_LINE(h, STYLE_NORMAL, "health   %s", model_health_name(model_evaluate_health(v->model)));
 }
 
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)

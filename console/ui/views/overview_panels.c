@@ -48,11 +48,7 @@ static void draw_list(const struct view *v, const struct list *list, struct scre
     table_free(&t);
 }
 
-static void broker_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    text_add(c->text, "broker %d", (int)b->id);
-}
+DEFINE_CELL(broker_value, struct model_broker, text_add(c->text, "broker %d", (int)it->id))
 
 static void add_label(struct cell *c, const char *label, int cells)
 {
@@ -114,8 +110,7 @@ static void disk_value(const struct row *row, struct cell *c)
     if (model_known(c->number)) {
         text_add(c->text, "%d%%", (int)c->number);
     } else {
-        text_add(c->text, "%s", glyph(GLYPH_MISSING));
-        c->style = STYLE_DIM;
+        CELL_ADD(c, STYLE_DIM, "%s", glyph(GLYPH_MISSING));
     }
 }
 
@@ -215,10 +210,8 @@ void overview_draw_byte_rate(const struct view *v, struct screen *s, struct area
     draw_rate(v, s, area, boxed, true);
 }
 
-static void topic_meter(const struct row *row, struct cell *c)
-{
-    cell_meter(c, model_topic_throughput(row->item).rate_milli.number, row->id.number);
-}
+DEFINE_CELL(topic_meter, void,
+            cell_meter(c, model_topic_throughput(it).rate_milli.number, row->id.number))
 
 void overview_draw_topics(const struct view *v, struct screen *s, struct area area, bool boxed)
 {

@@ -26,10 +26,7 @@ static const struct participant *participant_of(const struct row *row)
     return row->item;
 }
 
-static void role_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, participant_of(row)->writes ? "writer" : "reader");
-}
+DEFINE_CELL(role_value, struct participant, cell_text(c, it->writes ? "writer" : "reader"))
 
 static void name_value(const struct row *row, struct cell *c)
 {
@@ -53,10 +50,7 @@ static void lag_value(const struct row *row, struct cell *c)
     }
 }
 
-static const void *client_of(const struct row *row)
-{
-    return participant_of(row)->client;
-}
+DEFINE_ROW_ITEM(client_of, struct participant, it->client)
 
 static const struct column columns[] = {
     {"role", 6, 0, TEXT_LEFT, 0, .value = role_value},
@@ -201,9 +195,9 @@ static void header_line(const struct view *v, struct view_head *h)
     }
     text_add(line, ", high watermark %s", TEXT_COUNT(p->high_watermark));
     if (!knows_clients(v, p)) {
-        text_add(view_head_line(h, STYLE_DIM), "%s; showing producer ids and groups",
-                 clients->denied ? "Listing clients needs Describe on the cluster"
-                                 : "The leader does not report its clients");
+        HEAD_LINE(h, STYLE_DIM, "%s; showing producer ids and groups",
+                  clients->denied ? "Listing clients needs Describe on the cluster"
+                                  : "The leader does not report its clients");
     } else if (client_load(&clients->omitted) > 0 || clients->omitted_count > 0) {
         view_head_text(h, STYLE_DIM, "There are too many clients to list the least busy ones");
     }

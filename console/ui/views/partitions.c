@@ -4,11 +4,7 @@
 #include "console/ui/views/details.h"
 #include "console/model/connect.h"
 
-static void style_topic(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    c->style = p->topic->internal ? STYLE_DIM : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_topic, struct model_partition, it->topic->internal ? STYLE_DIM : STYLE_NORMAL)
 
 static void mark_leader(const struct row *row, struct cell *c)
 {
@@ -24,10 +20,7 @@ static void mark_leader(const struct row *row, struct cell *c)
     }
 }
 
-static void replicas_value(const struct row *row, struct cell *c)
-{
-    action_format_replicas(c->text, row->item);
-}
+DEFINE_CELL(replicas_value, void, action_format_replicas(c->text, it))
 
 static void isr_value(const struct row *row, struct cell *c)
 {
@@ -44,17 +37,11 @@ static void isr_value(const struct row *row, struct cell *c)
     c->style = model_under_replicated(p) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-static void lag_value(const struct row *row, struct cell *c)
-{
-    replicas_summarize_lag(row->owner, row->item, c);
-}
-
-static void style_stable(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    c->style = model_known(p->stable_offset) && p->stable_offset < p->high_watermark ? STYLE_WARNING
-                                                                                     : c->style;
-}
+DEFINE_CELL(lag_value, void, replicas_summarize_lag(row->owner, it, c))
+DEFINE_STYLE(style_stable, struct model_partition,
+             model_known(it->stable_offset) && it->stable_offset < it->high_watermark
+                 ? STYLE_WARNING
+                 : c->style)
 
 static void size_value(const struct row *row, struct cell *c)
 {
@@ -141,13 +128,11 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    return model_partition_fault(row->item) != MODEL_HEALTHY ||
-           model_leader_is_unresponsive(row->owner, row->item) ||
-           model_blocked_offset(row->owner, row->item) != NULL ||
-           tiering_partition_is_failing(row->item);
-}
+DEFINE_ROW_TEST(has_problem, void,
+                model_partition_fault(it) != MODEL_HEALTHY ||
+                    model_leader_is_unresponsive(row->owner, it) ||
+                    model_blocked_offset(row->owner, it) != NULL ||
+                    tiering_partition_is_failing(it))
 
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)
 {

@@ -9,8 +9,7 @@ static void role_value(const struct row *row, struct cell *c)
     cell_text(c, leader ? "leader" : n->voter ? "voter" : "observer");
     c->style = leader ? STYLE_EMPHASIS : STYLE_NORMAL;
     if (model_find_broker(m, n->node) != NULL && !model_broker_responds(m, n->node)) {
-        text_add(c->text, ", unreachable");
-        c->style = STYLE_CRITICAL;
+        CELL_ADD(c, STYLE_CRITICAL, ", unreachable");
     }
 }
 
@@ -43,11 +42,7 @@ static void load(struct view *v)
     }
 }
 
-static bool has_problem(const struct row *row)
-{
-    const struct model_voter *n = row->item;
-    return !model_known(n->lag) || n->lag > 0;
-}
+DEFINE_ROW_TEST(has_problem, struct model_voter, !model_known(it->lag) || it->lag > 0)
 
 static void header_line(const struct view *v, struct view_head *h)
 {

@@ -75,15 +75,9 @@ static void rate_value(const struct row *row, struct cell *c)
     cell_value(c, UNIT_BYTE_RATE, value_sum(p->rate, !p->lacks_size));
 }
 
-static void lag_value(const struct row *row, struct cell *c)
-{
-    cell_value(c, UNIT_COUNT, ((const struct progress *)row->owner)->lag);
-}
-
-static void time_lag_value(const struct row *row, struct cell *c)
-{
-    cell_value(c, UNIT_ESTIMATE, ((const struct progress *)row->owner)->lag_ms);
-}
+DEFINE_CELL(lag_value, void, cell_value(c, UNIT_COUNT, ((const struct progress *)row->owner)->lag))
+DEFINE_CELL(time_lag_value, void,
+            cell_value(c, UNIT_ESTIMATE, ((const struct progress *)row->owner)->lag_ms))
 
 static void eta_value(const struct row *row, struct cell *c)
 {
@@ -161,9 +155,9 @@ static void header_line(const struct view *v, struct view_head *h)
     }
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (topics > 0) {
-        text_add(view_head_line(h, style), "throttled topics: %s%s", TEXT_COUNT(topics),
-                 v->table.row_count > 0 ? "; change the rate with :cluster throttle RATE"
-                                        : "; remove with :cluster throttle off");
+        HEAD_LINE(h, style, "throttled topics: %s%s", TEXT_COUNT(topics),
+                  v->table.row_count > 0 ? "; change the rate with :cluster throttle RATE"
+                                         : "; remove with :cluster throttle off");
     }
 }
 

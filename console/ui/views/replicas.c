@@ -116,8 +116,7 @@ static void key_value(const struct row *row, struct cell *c)
     const struct subject *of = row->owner;
     int key = replica_picker_key(of->p, row->item);
     if (key != 0 && replica_can_lead(of->m, of->p, row->item)) {
-        text_add(c->text, "[%c]", key);
-        c->style = STYLE_KEY;
+        CELL_ADD(c, STYLE_KEY, "[%c]", key);
     }
 }
 
@@ -190,11 +189,9 @@ static void trend_value(const struct row *row, struct cell *c)
     enum model_trend trend = model_replica_progress_of(r)->lag_trend;
     int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
     if (concern == FAILED) {
-        text_add(c->text, "broker %s", failure_of(of->m, r));
-        c->style = STYLE_CRITICAL;
+        CELL_ADD(c, STYLE_CRITICAL, "broker %s", failure_of(of->m, r));
     } else if (r->sampled_ms != 0 && !is_current(row)) {
-        text_add(c->text, "read %s ago", TEXT_AGE(model_now_ms(of->m) - r->sampled_ms));
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, "read %s ago", TEXT_AGE(model_now_ms(of->m) - r->sampled_ms));
     } else if (!model_known(model_lag_of(of->p, r).records)) {
         cell_number(c, MODEL_UNKNOWN);
     } else if (concern == BEHIND && model_known(lag_ms) && lag_ms < IN_FLIGHT_MS) {
@@ -205,10 +202,7 @@ static void trend_value(const struct row *row, struct cell *c)
     }
 }
 
-static void dim_if_stale(const struct row *row, struct cell *c)
-{
-    c->style = is_current(row) ? c->style : STYLE_DIM;
-}
+DEFINE_STYLE(dim_if_stale, void, is_current(row) ? c->style : STYLE_DIM)
 
 static void leaders_value(const struct row *row, struct cell *c)
 {

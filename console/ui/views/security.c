@@ -48,10 +48,7 @@ static void show_principal(struct cell *c, const char *principal)
                                                            : security_user_name(principal));
 }
 
-static void user_value(const struct row *row, struct cell *c)
-{
-    show_principal(c, row->id.name);
-}
+DEFINE_CELL(user_value, void, show_principal(c, row->id.name))
 
 static void scram_value(const struct row *row, struct cell *c)
 {
@@ -82,8 +79,7 @@ static void rules_value(const struct row *row, struct cell *c)
         text_add(c->text, "%d allow%s", list.count - denials, denials > 0 ? ", " : "");
     }
     if (denials > 0) {
-        text_add(c->text, "%d deny", denials);
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, "%d deny", denials);
     }
 }
 
@@ -139,31 +135,21 @@ static const struct security_entry *entry_of(const struct row *row)
     return row->item;
 }
 
-static void principal_value(const struct row *row, struct cell *c)
-{
-    show_principal(c, entry_of(row)->principal);
-}
-
-static void style_permission(const struct row *row, struct cell *c)
-{
-    c->style = entry_of(row)->acl.permission_type == ACL_ALLOW ? STYLE_GOOD : STYLE_WARNING;
-}
+DEFINE_CELL(principal_value, struct security_entry, show_principal(c, it->principal))
+DEFINE_STYLE(style_permission, struct security_entry,
+             it->acl.permission_type == ACL_ALLOW ? STYLE_GOOD : STYLE_WARNING)
 
 static void host_value(const struct row *row, struct cell *c)
 {
     bool any = strcmp(entry_of(row)->acl.host, "*") == 0;
-    cell_text(c, any ? "any" : entry_of(row)->acl.host);
-    c->style = any ? STYLE_DIM : STYLE_NORMAL;
+    cell_styled(c, any ? STYLE_DIM : STYLE_NORMAL, any ? "any" : entry_of(row)->acl.host);
 }
 
 static const char decides[] = "decides";
 
 /* In the explain view, a row's owner is the text of its effect. */
-static void effect_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->owner);
-    c->style = row->owner == decides ? STYLE_EMPHASIS : STYLE_DIM;
-}
+DEFINE_CELL(effect_value, void,
+            cell_styled(c, row->owner == decides ? STYLE_EMPHASIS : STYLE_DIM, row->owner))
 
 /* Only the explain view has the last column. */
 static const struct column acl_columns[] = {
@@ -186,10 +172,7 @@ static void entity_value(const struct row *row, struct cell *c)
     text_add(c->text, "%s", strchr(c->text, '*') == NULL ? "" : " (default)");
 }
 
-static void alias_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, quota_alias(entry_of(row)));
-}
+DEFINE_CELL(alias_value, struct security_entry, cell_text(c, quota_alias(it)))
 
 static void limit_value(const struct row *row, struct cell *c)
 {
@@ -200,10 +183,7 @@ static void limit_value(const struct row *row, struct cell *c)
     c->style = STYLE_EMPHASIS;
 }
 
-static void dim_cell(UNUSED const struct row *row, struct cell *c)
-{
-    c->style = STYLE_DIM;
-}
+DEFINE_STYLE(dim_cell, void, STYLE_DIM)
 
 static void meaning_value(const struct row *row, struct cell *c)
 {
@@ -219,10 +199,7 @@ static const struct column quota_columns[] = {
     {"meaning", 38, 0, TEXT_LEFT, 2, .value = meaning_value},
 };
 
-static void prefix_value(const struct row *row, struct cell *c)
-{
-    text_add(c->text, "%s*", entry_of(row)->prefix);
-}
+DEFINE_CELL(prefix_value, struct security_entry, text_add(c->text, "%s*", it->prefix))
 
 static void allowed_value(const struct row *row, struct cell *c)
 {
@@ -333,7 +310,7 @@ static void explanation_line(const struct view *v, struct view_head *h)
 {
     const struct acl_explanation *x = v->extra;
     view_head_text(h, x->allowed ? STYLE_GOOD : STYLE_WARNING, x->verdict);
-    text_add(view_head_line(h, STYLE_NORMAL), "%s", x->reason);
+    HEAD_LINE(h, STYLE_NORMAL, "%s", x->reason);
     for (int i = 0; i < x->caveat_count; i++) {
         view_head_text(h, STYLE_DIM, x->caveats[i]);
     }

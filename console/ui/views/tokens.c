@@ -37,7 +37,7 @@ static void header_line(const struct view *v, struct view_head *h)
 {
     const char *error = v->model->parts[MODEL_TOKENS].error;
     if (error != NULL) {
-        text_add(view_head_line(h, STYLE_WARNING), "tokens cannot be listed: %s", error);
+        HEAD_LINE(h, STYLE_WARNING, "tokens cannot be listed: %s", error);
     }
 }
 

@@ -14,11 +14,7 @@ struct consumers {
     bool has_connectors;
 };
 
-static void style_topic(const struct row *row, struct cell *c)
-{
-    const struct model_topic *t = row->item;
-    c->style = t->internal ? STYLE_DIM : STYLE_NORMAL;
-}
+DEFINE_STYLE(style_topic, struct model_topic, it->internal ? STYLE_DIM : STYLE_NORMAL)
 
 static int count_unresponsive_leaders(const struct row *row)
 {
@@ -50,8 +46,7 @@ static void state_value(const struct row *row, struct cell *c)
     } else if (worst == MODEL_HEALTHY && backup_misses_target(backup_totals_of(t))) {
         cell_styled(c, STYLE_WARNING, "backup overdue");
     } else {
-        cell_text(c, model_fault_name(worst));
-        c->style = view_fault_style(worst);
+        cell_styled(c, view_fault_style(worst), model_fault_name(worst));
     }
     if (faulty > 0) {
         c->brief_bytes = strlen(c->text);

@@ -31,16 +31,8 @@ static bool is_overdue(const struct model *m, const struct model_transaction *t)
            transaction_age_ms(m, t) > t->timeout_ms;
 }
 
-static void status_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_status(c, t->status);
-}
-
-static void style_age(const struct row *row, struct cell *c)
-{
-    c->style = is_overdue(row->owner, row->item) ? STYLE_WARNING : c->style;
-}
+DEFINE_CELL(status_value, struct model_transaction, cell_status(c, it->status))
+DEFINE_STYLE(style_age, void, is_overdue(row->owner, it) ? STYLE_WARNING : c->style)
 
 static void elapsed_value(const struct row *row, struct cell *c)
 {
@@ -52,16 +44,9 @@ static void elapsed_value(const struct row *row, struct cell *c)
     }
 }
 
-static void partitions_value(const struct row *row, struct cell *c)
-{
-    transaction_list_partitions(row->item, c->text);
-}
-
-static void groups_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_waiting_groups(c, row->owner, t->partitions, t->partition_count);
-}
+DEFINE_CELL(partitions_value, void, transaction_list_partitions(it, c->text))
+DEFINE_CELL(groups_value, struct model_transaction,
+            cell_waiting_groups(c, row->owner, it->partitions, it->partition_count))
 
 static const struct column list_columns[] = {
     {FIELD(transaction, "name"), 20, 0, TEXT_NAME, 0},
@@ -125,17 +110,9 @@ static void list_header(const struct view *v, struct view_head *h)
     line->style = counts[TRANSACTION_HANGING] + all->unchecked > 0 ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-static void partition_name_value(const struct row *row, struct cell *c)
-{
-    const struct transaction_partition *p = row->item;
-    text_add(c->text, "%s-%d", p->topic, (int)p->partition);
-}
-
-static void partition_status_value(const struct row *row, struct cell *c)
-{
-    const struct transaction_partition *p = row->item;
-    cell_status(c, p->status);
-}
+DEFINE_CELL(partition_name_value, struct transaction_partition,
+            text_add(c->text, "%s-%d", it->topic, (int)it->partition))
+DEFINE_CELL(partition_status_value, struct transaction_partition, cell_status(c, it->status))
 
 static void partition_leader_value(const struct row *row, struct cell *c)
 {
@@ -152,10 +129,7 @@ static void partition_record_value(const struct row *row, struct cell *c)
     text_add(c->text, "%s", model_known(c->number) ? " ago" : "");
 }
 
-static void partition_groups_value(const struct row *row, struct cell *c)
-{
-    cell_waiting_groups(c, row->owner, row->item, 1);
-}
+DEFINE_CELL(partition_groups_value, void, cell_waiting_groups(c, row->owner, it, 1))
 
 static const struct column partition_columns[] = {
     {"partition", 14, 0, TEXT_NAME, 0, .value = partition_name_value},
@@ -219,7 +193,7 @@ static void detail_header(const struct view *v, struct view_head *h)
             h, STYLE_WARNING,
             "hanging: it will not time out, and blocks read_committed consumers until aborted");
     } else if (t->doubt != NULL) {
-        text_add(view_head_line(h, STYLE_WARNING), "cannot tell if it is hanging: %s", t->doubt);
+        HEAD_LINE(h, STYLE_WARNING, "cannot tell if it is hanging: %s", t->doubt);
     } else if (is_overdue(v->model, t)) {
         view_head_text(
             h, STYLE_WARNING,

@@ -339,7 +339,7 @@ char *view_head_line(struct view_head *h, enum style style)
 void view_head_text(struct view_head *h, enum style style, const char *text)
 {
     if (text != NULL && text[0] != '\0') {
-        text_add(view_head_line(h, style), "%s", text);
+        HEAD_LINE(h, style, "%s", text);
     }
 }
 
@@ -348,8 +348,7 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
     int64_t age_ms = model_now_ms(m) - read_ms;
     bool stale = read_ms != 0 && age_ms > MODEL_UNRESPONSIVE_MS;
     if (stale) {
-        text_add(c->text, " (%s ago)", TEXT_AGE(age_ms));
-        c->style = STYLE_WARNING;
+        CELL_ADD(c, STYLE_WARNING, " (%s ago)", TEXT_AGE(age_ms));
     }
     return stale;
 }

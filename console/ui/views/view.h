@@ -284,6 +284,7 @@ struct view_head view_head_of(const struct view *v);
 struct view_head view_details_of(const struct view *v, const struct row *row);
 /* Adds a line and returns its empty text, which has TEXT_MAX bytes. */
 char *view_head_line(struct view_head *h, enum style style);
+#define HEAD_LINE(h, style, ...) text_add(view_head_line(h, style), __VA_ARGS__)
 /* Adds a line, unless `text` is NULL or empty. */
 void view_head_text(struct view_head *h, enum style style, const char *text);
 

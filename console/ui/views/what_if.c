@@ -18,12 +18,10 @@ static const struct outage_partition_risk *partition_of(const struct row *row)
     return row->id.number >= 0 ? row->item : NULL;
 }
 
-static void type_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.number == GROUP_ROW         ? "group"
-                 : row->id.number == TRANSACTION_ROW ? "transaction"
-                                                     : "partition");
-}
+DEFINE_CELL(type_value, void,
+            cell_text(c, row->id.number == GROUP_ROW         ? "group"
+                         : row->id.number == TRANSACTION_ROW ? "transaction"
+                                                             : "partition"))
 
 static void name_value(const struct row *row, struct cell *c)
 {
