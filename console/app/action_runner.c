@@ -8,10 +8,9 @@
 
 #include <signal.h>
 
-#include "console/actions/engine/intent.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/actions/action_executor.h"
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/app/print_action.h"
 #include "console/cluster/session.h"

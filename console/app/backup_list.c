@@ -1,4 +1,4 @@
-#include "console/app/backup_list.h"
+#include "console/app/commands.h"
 
 #include "console/app/json_output.h"
 #include "console/cluster/session.h"

@@ -6,7 +6,6 @@
 #include "console/app/commands.h"
 
 #include "console/cluster/session.h"
-#include "console/manifest/export.h"
 #include "console/manifest/manifest.h"
 #include "console/model/json_strings.h"
 

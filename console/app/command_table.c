@@ -1,7 +1,5 @@
-#include "console/app/command_table.h"
-
-#include "console/app/backup_list.h"
 #include "console/app/commands.h"
+
 #include "console/app/print_view_once.h"
 #include "console/app/registry_session.h"
 #include "console/ui/commands.h"

@@ -1,7 +1,6 @@
 #include "console/app/commands.h"
 
 #include "console/actions/engine/kafka_command.h"
-#include "console/model/time_format.h"
 
 static void add_connection(struct bytes *out, const struct target *t)
 {

@@ -2,9 +2,7 @@
 
 #include "console/app/json_output.h"
 #include "console/app/print_view_once.h"
-#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
-#include "console/model/freshness.h"
 #include "console/model/group_progress.h"
 #include "console/model/outage.h"
 #include "console/app/print_action.h"

@@ -2,7 +2,6 @@
 
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
-#include "console/app/command_table.h"
 #include "console/cluster/config/client_config.h"
 
 static const char *help_of(const struct option_row *row)

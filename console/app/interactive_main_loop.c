@@ -17,10 +17,8 @@
 #include "console/app/record_session.h"
 #include "console/ui/commands.h"
 #include "console/app/recording_playback.h"
-#include "console/app/command_table.h"
-#include "console/app/export_table.h"
-#include "console/app/poll_priorities.h"
-#include "console/actions/journal/journal_notices.h"
+#include "console/app/print_view_once.h"
+#include "console/actions/journal/change_history.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250 };
 

@@ -4,7 +4,6 @@
 
 #include "console/app/commands.h"
 #include "console/model/json_strings.h"
-#include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"

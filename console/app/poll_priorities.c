@@ -1,4 +1,4 @@
-#include "console/app/poll_priorities.h"
+#include "console/app/print_view_once.h"
 
 /* Gives priority to the partitions or groups on screen. */
 static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)

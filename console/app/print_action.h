@@ -1,7 +1,6 @@
 /* Prints an action's preview and progress on the command line. */
 #pragma once
 
-#include "console/actions/engine/action.h"
 #include "console/app/options.h"
 
 /* What has been printed so far. Zero-initialize it. */

@@ -1,9 +1,8 @@
-#include "console/app/record_input.h"
+#include "console/app/record_output.h"
 
 #include <jansson.h>
 
 #include "console/model/clock.h"
-#include "console/model/command.h"
 
 #define HEADER_FIELDS "key key_hex value value_hex"
 #define RECORD_FIELDS                                                                              \

@@ -6,7 +6,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"
-#include "console/cluster/config/password_source.h"
+#include "console/cluster/config/connection_options.h"
 #include "console/model/clock.h"
 
 static void print_outcome(const struct action_run *run, FILE *to)

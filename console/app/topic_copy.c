@@ -18,7 +18,6 @@
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/model/json_strings.h"
-#include "console/model/meter.h"
 #include "console/records/topic_client.h"
 
 enum { CHUNK_BYTES = 8 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };

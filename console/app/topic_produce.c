@@ -1,11 +1,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "console/actions/record_producer.h"
 #include "console/app/destination.h"
-#include "console/app/record_input.h"
+#include "console/app/record_output.h"
 #include "console/app/commands.h"
-#include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 #include "console/records/topic_client.h"
 

@@ -3,10 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
-#include "common/secrets/read_file.h"
 #include "console/cluster/session.h"
 #include "console/model/state_directory.h"
 

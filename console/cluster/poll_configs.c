@@ -5,7 +5,6 @@
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/dir_contents.h"
-#include "console/model/freshness.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 

@@ -10,7 +10,6 @@
 
 #include "common/base/version.h"
 #include "console/cluster/poller_internal.h"
-#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 

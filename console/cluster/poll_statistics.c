@@ -7,7 +7,6 @@
  * is requested again after the next Metadata response. */
 #include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
-#include "console/cluster/responses/statistics.h"
 #include "console/model/clock.h"
 
 enum {

@@ -10,7 +10,6 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/poller.h"
-#include "console/model/text_format.h"
 
 enum { SESSION_MAX_SIGNALS = 6 };
 

@@ -2,7 +2,7 @@
  * apply_plan.c computes the difference, and apply_requests.c validates and sends it. */
 #pragma once
 
-#include "console/actions/kinds/policy_preview.h"
+#include "console/actions/kinds/alter_security.h"
 #include "console/manifest/manifest.h"
 
 /* A row is named "topic NAME", "config TOPIC KEY", or like its ACL or quota. */

@@ -1,8 +1,7 @@
-#include "console/manifest/export.h"
+#include "console/manifest/manifest.h"
 
 #include <yaml.h>
 
-#include "console/manifest/manifest.h"
 #include "console/model/json_strings.h"
 #include "console/model/security_syntax.h"
 

@@ -1,4 +1,4 @@
-#include "console/migration/rules.h"
+#include "console/migration/report.h"
 
 #include <fnmatch.h>
 

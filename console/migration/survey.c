@@ -4,7 +4,6 @@
  *
  * Failure modes: Kafka filters some lists by the user's permissions without reporting an error, so
  * the survey also establishes that each such list is complete. */
-#include "console/migration/survey.h"
 
 #include <arpa/inet.h>
 

@@ -3,7 +3,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/session.h"
-#include "console/migration/rules.h"
+#include "console/migration/report.h"
 
 struct survey {
     struct session *session;

@@ -1,5 +1,3 @@
-#include "console/model/causes.h"
-
 #include "console/model/advice.h"
 #include "console/model/healing.h"
 

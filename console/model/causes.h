@@ -5,7 +5,6 @@
 #pragma once
 
 #include "console/model/model.h"
-#include "console/model/text_format.h"
 
 struct model_cause {
     enum model_reason_id reason; /* The condition that selects the affected objects in a view. */

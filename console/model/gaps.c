@@ -2,7 +2,6 @@
 
 #include "console/model/clients.h"
 #include "console/model/damage.h"
-#include "console/model/freshness.h"
 #include "console/model/security.h"
 
 struct search {

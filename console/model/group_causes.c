@@ -1,8 +1,6 @@
 /* Describes the status of a group in words. */
 
 #include "console/model/causes.h"
-#include "console/model/freshness.h"
-#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 #include "console/model/advice.h"

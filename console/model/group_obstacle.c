@@ -1,6 +1,5 @@
-#include "console/model/group_obstacle.h"
-
 #include "console/model/group_progress.h"
+
 #include "console/model/topology.h"
 
 static const struct {

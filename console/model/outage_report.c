@@ -1,6 +1,5 @@
 #include "console/model/outage_report.h"
 
-#include "console/model/freshness.h"
 #include "console/model/transactions.h"
 
 static const char offsets_topic[] = "__consumer_offsets";

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "console/model/outage.h"
-#include "console/model/text_format.h"
 
 /* The data from which a report is made, with one bit per enum model_part_id. */
 enum {

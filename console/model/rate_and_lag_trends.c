@@ -10,11 +10,8 @@
 
 #include "common/base/hash.h"
 #include "console/model/broker_status.h"
-#include "console/model/lag_history.h"
-#include "console/model/time_series.h"
-#include "console/model/throughput.h"
+#include "console/model/totals.h"
 #include "console/model/group_progress.h"
-#include "console/model/tiering.h"
 
 enum {
     RATE_WINDOW_MS = 10000,

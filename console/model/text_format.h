@@ -97,3 +97,46 @@ char *text_format(char out[TEXT_MAX], const char *fmt, ...) __attribute__((forma
 /* Offsets and ids get no separators in a sentence, so that they can be pasted into a command. */
 #define TEXT_NUMBER(value) text_number(value, TEXT_BUFFER)
 #define TEXT_COUNT(value)  text_count((int64_t)(value), TEXT_BUFFER)
+
+/* Parses the durations and sizes that an operator types. */
+
+/* Parses a duration such as "7d", "1.5h" or "1h30m" into milliseconds. The units are ms, s, m or
+ * min, h, d and w. Returns false if a unit is missing or unknown, or if the value overflows. */
+bool text_parse_duration(const char *word, int64_t *out_ms);
+/* Parses a size such as "10GiB" or "1.5MB" into bytes. KB, MB, GB and TB are powers of 1000; KiB,
+ * MiB, GiB and TiB, and the single letters K, M, G and T, are powers of 1024. Case is ignored.
+ * Returns false if the unit is missing or unknown, or if the value overflows. */
+bool text_parse_size(const char *word, int64_t *out_bytes);
+
+/* Horizontal meters as text, for tables, dialogs and command-line progress. */
+
+enum { METER_MAX_CELLS = 100 };
+
+/* The UTF-8 characters of a meter, which screen_put() colours. In ASCII they are '#' and '.'. */
+#define METER_FILLED "\u25a0"
+#define METER_EMPTY  "\u00b7"
+
+/* Writes a meter that shows `value` out of `total` in `cells` cells (at most METER_MAX_CELLS), and
+ * returns `out`. The meter is empty only if `value` is 0, and full only if it has reached `total`.
+ * If either number is unavailable (see model_known), the meter is blank. */
+char *meter_text(int64_t value, int64_t total, int cells, char out[TEXT_MAX]);
+/* Like meter_text, followed by a percentage that takes five more cells: "####......  42%". */
+char *meter_with_percent(int64_t value, int64_t total, int cells, char out[TEXT_MAX]);
+
+/* Parses times typed by the operator and formats times for display. All values are Unix time in
+ * milliseconds. */
+
+#define TIME_FORMAT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
+
+/* Parses a time in one of these forms:
+ * - "90s", "1h30m", "3d" or ISO 8601's "PT1H30M": that long before `now_ms`;
+ * - "14:30[:05[.250]]": the most recent occurrence of that time of day;
+ * - "2026-12-18[T14:30[:05[.250]]]", which may be in the future.
+ * Times are local unless they end in Z or an offset such as +01:00, +0100 or +01. The form of
+ * Kafka's tools, with a T and a fraction, is UTC, as it is there. Returns false if the text is
+ * malformed or the time does not exist. */
+bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms);
+/* Formats local time as "2026-12-18 14:30:05", or a placeholder if the time is unknown. */
+char *time_format_local(int64_t at_ms, char out[TEXT_MAX]);
+/* Formats UTC as "2026-12-18T13:30:05.000", the form that Apache Kafka's tools accept. */
+char *time_format_utc(int64_t at_ms, char out[TEXT_MAX]);

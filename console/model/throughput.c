@@ -1,4 +1,4 @@
-#include "console/model/throughput.h"
+#include "console/model/totals.h"
 
 struct model_throughput model_partition_throughput(const struct model_partition *p)
 {

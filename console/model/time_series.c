@@ -1,6 +1,4 @@
-#include "console/model/time_series.h"
-
-#include "console/model/model.h"
+#include "console/model/rate_and_lag_trends.h"
 
 enum { RATE_MIN_MS = 500, FIRST_CAPACITY = 4 };
 

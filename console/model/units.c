@@ -1,4 +1,4 @@
-#include "console/model/units.h"
+#include "console/model/text_format.h"
 
 struct unit {
     const char *name;

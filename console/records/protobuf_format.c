@@ -5,7 +5,6 @@
 
 #include "common/secrets/read_file.h"
 #include "console/records/message.h"
-#include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"
 #include "console/records/protobuf_json.h"
 

@@ -1,4 +1,4 @@
-#include "console/records/tail_search.h"
+#include "console/records/scanner_internal.h"
 
 enum { GROWTH = 8 };
 

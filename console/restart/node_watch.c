@@ -1,8 +1,7 @@
-#include "console/restart/node_watch.h"
+#include "console/restart/restart_steps.h"
 
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 #include "common/wire/statistics.h"
 #include "console/cluster/session.h"
 #include "console/model/outage.h"

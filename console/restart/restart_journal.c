@@ -1,4 +1,4 @@
-#include "console/restart/restart_journal.h"
+#include "console/restart/restart_steps.h"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -2,7 +2,6 @@
 
 #include "console/model/broker_status.h"
 #include "console/model/security.h"
-#include "console/model/time_format.h"
 #include "console/term/table.h"
 
 struct column column_bind(struct column column)

@@ -1,6 +1,5 @@
 /* Measures and draws the visible rows of a table. */
 
-#include "console/model/meter.h"
 #include "console/term/table.h"
 #include "console/term/name_set.h"
 

@@ -9,7 +9,6 @@
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 #include "console/model/damage.h"
-#include "console/model/dir_contents.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
  * or is showing recorded history. */

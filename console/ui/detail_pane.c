@@ -1,10 +1,8 @@
 /* The pane below a table, which shows the details of the selected row. */
-#include "console/model/lag_history.h"
-#include "console/term/panel.h"
+#include "console/model/rate_and_lag_trends.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/details.h"
 #include "console/ui/views/security.h"
-#include "console/ui/views/short_names.h"
 
 enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
 

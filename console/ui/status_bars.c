@@ -2,12 +2,10 @@
  * action dialog or the message line and hint bar. */
 #include <time.h>
 
-#include "console/term/panel.h"
 #include "console/cluster/registry_api.h"
-#include "console/model/freshness.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
-#include "console/ui/views/short_names.h"
+#include "console/ui/views/details.h"
 
 static enum model_health displayed_health(const struct ui *ui)
 {

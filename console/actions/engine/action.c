@@ -12,7 +12,6 @@
 #include "console/actions/engine/action.h"
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/intent.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/replication_throttle.h"
 

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 #include "console/actions/engine/action.h"
 #include "console/cluster/admin_client.h"
 

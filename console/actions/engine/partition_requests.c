@@ -1,7 +1,5 @@
 /* Sends the requests of the partition phases, or calls the kind's own send(). */
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/intent.h"
-#include "console/actions/engine/replica_dirs.h"
 
 enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
 enum { PREFERRED = 0, UNCLEAN = 1 };

@@ -1,8 +1,6 @@
 /* Helpers for building plans, shared by all types of action. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/model/dir_contents.h"
-#include "console/model/freshness.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {

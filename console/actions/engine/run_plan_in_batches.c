@@ -8,7 +8,6 @@
  * batch has changed since the preview; the operator requests a stop. A plan that copies
  * data runs for long, so it first pauses to see whether health recovers. */
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/engine/copy_progress.h"
 

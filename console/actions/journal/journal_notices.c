@@ -1,4 +1,4 @@
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/journal/change_history.h"
 
 #include "console/actions/engine/action_ops.h"
 

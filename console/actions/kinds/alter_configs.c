@@ -4,9 +4,8 @@
  *
  * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
-#include "console/actions/kinds/alter_configs.h"
-
 #include "console/actions/kinds/resource_requests.h"
+
 #include "console/model/config_value.h"
 
 #define HIDDEN "(hidden)"

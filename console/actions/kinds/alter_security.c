@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
-#include "console/actions/kinds/policy_preview.h"
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
 

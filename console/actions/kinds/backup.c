@@ -9,8 +9,6 @@
 #include <fnmatch.h>
 
 #include "console/actions/kinds/alter_security.h"
-#include "console/model/freshness.h"
-#include "console/model/time_format.h"
 
 enum { ACLS_PER_REQUEST = 1000 };
 

@@ -1,9 +1,7 @@
 /* Sets or removes the replication throttle of all brokers; see replication_throttle.h. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/intent.h"
 #include "console/actions/engine/replication_throttle.h"
-#include "console/model/units.h"
 
 enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
 

@@ -1,7 +1,6 @@
 #include "console/actions/kinds/config_list.h"
 
 #include "console/model/config_value.h"
-#include "console/model/units.h"
 
 bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
 {

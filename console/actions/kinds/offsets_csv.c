@@ -1,4 +1,4 @@
-#include "console/actions/kinds/offsets_csv.h"
+#include "console/actions/kinds/reset_offsets.h"
 
 #include "common/secrets/read_file.h"
 

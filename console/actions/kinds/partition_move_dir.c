@@ -7,7 +7,6 @@
  * the journal with the current directories, so an undo also cancels the unfinished moves. */
 
 #include "console/actions/engine/action_ops.h"
-#include "console/model/dir_contents.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };

@@ -5,8 +5,7 @@
  * reassigned it, it is left out. */
 #include "console/actions/kinds/partition_replay.h"
 
-#include "console/actions/engine/broker_load.h"
-#include "console/actions/engine/replica_dirs.h"
+#include "console/actions/engine/copy_progress.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/intent.h"
 
 /* The `undo` and `resume` operation of these kinds. */
 enum err partition_replay_begin(struct action_spec *spec, struct err_text *text);

@@ -1,4 +1,4 @@
-#include "console/actions/kinds/policy_preview.h"
+#include "console/actions/kinds/alter_security.h"
 
 #include "console/model/security_syntax.h"
 

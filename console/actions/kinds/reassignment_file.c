@@ -7,12 +7,10 @@
  * Failure modes: an entry that the cluster cannot satisfy rejects the whole file. An offline
  * partition is skipped, because its batch would never end. */
 
-#include "console/actions/engine/broker_load.h"
-#include "console/actions/engine/replica_dirs.h"
+#include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/rebalance.h"
-#include "console/model/freshness.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 

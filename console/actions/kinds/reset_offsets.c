@@ -9,7 +9,6 @@
 
 #include "console/actions/kinds/reset_offsets.h"
 #include "console/model/group_type.h"
-#include "console/model/time_format.h"
 #include "console/model/topology.h"
 #include "console/model/advice.h"
 

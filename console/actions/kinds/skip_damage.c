@@ -4,7 +4,6 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/damage.h"
-#include "console/model/freshness.h"
 #include "console/model/tiering.h"
 
 /* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */

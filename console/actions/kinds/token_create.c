@@ -1,7 +1,6 @@
 /* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
 
 #include "console/actions/kinds/token_lookup.h"
-#include "console/model/security.h"
 #include "console/model/advice.h"
 
 enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };

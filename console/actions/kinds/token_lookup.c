@@ -1,8 +1,6 @@
 #include "console/actions/kinds/token_lookup.h"
 
 #include "console/cluster/responses/tokens.h"
-#include "console/model/time_format.h"
-#include "console/model/units.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

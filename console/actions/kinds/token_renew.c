@@ -2,7 +2,6 @@
 
 #include "console/actions/kinds/token_lookup.h"
 #include "console/cluster/responses/tokens.h"
-#include "console/model/time_format.h"
 
 struct renewal {
     struct token_target target;

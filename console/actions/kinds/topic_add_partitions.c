@@ -1,5 +1,4 @@
 /* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"
 
 static enum err set_total(struct action_spec *spec, const char *word, struct err_text *text)

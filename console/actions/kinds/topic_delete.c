@@ -1,7 +1,5 @@
 /* Deletes a topic, and undeletes or purges one whose data the cluster holds. */
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"
-#include "console/model/time_format.h"
 
 extern const struct action_ops action_topic_hold, action_topic_undelete, action_topic_purge;
 

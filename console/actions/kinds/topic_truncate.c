@@ -4,7 +4,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/json_file.h"
 #include "console/model/config_value.h"
-#include "console/model/time_format.h"
 
 /* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
 struct truncation {

@@ -5,7 +5,6 @@
 #include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"
 #include "console/cluster/config/client_config.h"
-#include "console/cluster/config/client_properties.h"
 #include "console/cluster/config/connect_config.h"
 
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };

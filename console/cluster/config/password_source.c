@@ -1,4 +1,4 @@
-#include "console/cluster/config/password_source.h"
+#include "console/cluster/config/connection_options.h"
 
 #include <fcntl.h>
 #include <termios.h>

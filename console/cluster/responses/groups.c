@@ -5,9 +5,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
-#include "console/cluster/responses/group_update.h"
 #include "console/cluster/responses/responses.h"
-#include "console/cluster/responses/statistics.h"
 #include "console/model/group_type.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

@@ -1,6 +1,5 @@
-#include "console/cluster/responses/response_limits.h"
+#include "console/cluster/responses/responses.h"
 
-#include "common/wire/messages.h"
 #include "common/wire/reflection.h"
 
 /* No topic name and no host name is longer than NAME_BYTES. */

@@ -134,3 +134,101 @@ size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t 
 /* `r` has no error, and answers a request that was sent at `requested_ms`. */
 void apply_healing(struct model *draft, const struct describe_self_healing_response *r,
                    int64_t requested_ms);
+
+/* Applies DescribeStatistics responses, which are untrusted, to a draft snapshot.
+ *
+ * A response lists only what changed. Each partition and group therefore remembers its `reporter`,
+ * and stays current for as long as that broker's passes complete. */
+
+/* Applies the partitions of one page. Returns false if it names a topic, partition or replica that
+ * the snapshot's metadata lacks; that entry must then be requested again. */
+bool apply_partition_statistics(struct model *draft, struct model_broker *broker,
+                                const struct describe_statistics_response *r, int64_t now_ms);
+/* Applies the groups of one page, and adds the new ones. ListGroups removes the deleted ones. */
+void apply_group_statistics(struct model *draft, int32_t broker,
+                            const struct describe_statistics_response *r, int64_t now_ms);
+/* Updates the free space of the broker's log directories, and sums their damage events. Returns
+ * false if DescribeLogDirs is needed, because they differ in other ways or have damaged ranges. */
+bool apply_log_dir_statistics(struct model_broker *broker,
+                              const struct describe_statistics_response_broker *from,
+                              int64_t *damage_events);
+/* Marks each partition as current at its reporter's confirmed_ms, and resets those times. One call
+ * serves all brokers. */
+void confirm_partitions(struct model *draft);
+/* Ends a pass: all else that the broker has reported in `sections` is current at `now_ms`. */
+void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms);
+/* Makes the broker no longer the reporter of anything in `sections`. The values stay. */
+void forget_statistics(struct model *draft, int32_t broker, int32_t sections);
+/* Updates the broker's status (broker_status.h) from r->broker, which must not be NULL. */
+void apply_broker_statistics(struct model *draft, struct model_broker *b,
+                             const struct describe_statistics_response *r, int64_t now_ms);
+
+/* Applies what responses say about tiered storage (console/model/tiering.h). */
+
+#define SKIPS_TIERED_SEGMENTS_SETTING "follower.fetch.last.tiered.offset.enable"
+
+/* Special values of the Timestamp field in a ListOffsets request. */
+enum { TIMESTAMP_END = -1, TIMESTAMP_EARLIEST_LOCAL = -4, TIMESTAMP_LATEST_TIERED = -5 };
+
+/* Applies a topic's remote.storage.enable. */
+void apply_topic_tiering(struct model_topic *t, bool is_tiered);
+/* Applies a ListOffsets response for one of those timestamps. */
+void apply_tiered_offsets(struct model *draft, int64_t timestamp,
+                          const struct list_offsets_response *r);
+/* Applies a DescribeConfigs response for the broker's SKIPS_TIERED_SEGMENTS_SETTING. */
+void apply_follower_setting(struct model *draft, int32_t broker,
+                            const struct describe_configs_response *r);
+
+/* These apply parts of a DescribeStatistics response, which arrived at `now_ms` and has the
+ * broker's `uptime_ms`. `from` is NULL without tiered storage. */
+void apply_remote_log(struct model *draft, struct model_partition *p,
+                      const struct describe_statistics_response_remote_log *from, int64_t uptime_ms,
+                      int64_t now_ms);
+void apply_remote_storage(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response_remote_storage *from,
+                          int64_t uptime_ms, int64_t now_ms);
+void apply_backup(struct model *draft, struct model_partition *p,
+                  const struct describe_statistics_response_backup *from, int64_t uptime_ms,
+                  int64_t now_ms);
+
+/* Replaces the snapshot's restores. */
+void apply_restores(struct model *draft, const struct describe_restores_response *r);
+
+/* The steps that the responses of all group types share; groups.c implements them. */
+
+/* The most that a partition of a group takes: its assignment, and its offset entry. */
+enum { GROUP_PARTITION_BYTES = sizeof(struct model_assigned) + sizeof(struct model_offset) };
+
+/* Records the outcome of describing a group with `api`, and forgets its members. Returns the group,
+ * or NULL if it is unknown or the response has an error. */
+struct model_group *group_update_begin(struct model *draft, const char *api, struct wire_str name,
+                                       int16_t error_code, int64_t now_ms);
+/* Estimates the memory for one group of a response, whose schema is `message`. */
+size_t group_update_estimate(const struct wire_message *message, const void *response,
+                             int32_t index);
+/* Returns true if the group may add `size` bytes. Otherwise it gets an error and no members. */
+bool group_update_admit(struct model *draft, struct model_group *g, size_t size);
+/* Rebuilds g->offsets with one entry per partition that has a committed offset or is assigned. */
+void group_update_merge(struct model *draft, struct model_group *g);
+
+/* Returns a topic's name for use in the snapshot, or NULL if no topic can have it. */
+const char *group_update_topic(struct model *draft, struct wire_str name);
+/* Returns a copy in the snapshot. A null string becomes "". */
+const char *group_update_text(struct model *draft, struct wire_str s);
+
+/* Limits on the shape of a response, which the admin client applies before any parser runs. They
+ * are far above what a real cluster sends, and let the parsers use counts as sizes. */
+
+struct response_limits {
+    /* Array elements at all depths. A name is often repeated for each element below it, so an
+     * element counts once more for every 256 bytes in the names that enclose it. */
+    int64_t entries;
+    int32_t nodes;    /* Brokers, quorum members, or log directories of one broker. */
+    int32_t replicas; /* Of one partition. */
+};
+
+extern const struct response_limits response_limits_default;
+
+/* Returns NULL if the decoded response is within the limits, and otherwise a static reason. */
+const char *response_limits_check(const struct response_limits *limits, int16_t api_key,
+                                  int16_t version, const void *response);

@@ -1,4 +1,4 @@
-#include "console/cluster/responses/tiering.h"
+#include "console/cluster/responses/responses.h"
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/restore.h"

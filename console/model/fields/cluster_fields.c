@@ -1,9 +1,7 @@
 /* The fields of the snapshot itself, and of its settings, quorum, health and events. See rows.h for
  * the notation. */
-#include "console/model/causes.h"
 #include "console/model/fields/rows.h"
-#include "console/model/freshness.h"
-#include "console/model/throughput.h"
+#include "console/model/totals.h"
 #include "console/model/connect.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)

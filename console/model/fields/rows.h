@@ -11,7 +11,6 @@
 #pragma once
 
 #include "console/model/field_value.h"
-#include "console/model/text_format.h"
 
 /* clang-format off */
 #define SIZE(member) sizeof(((OWNER *)NULL)->member)

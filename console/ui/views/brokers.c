@@ -1,6 +1,5 @@
 #include "console/model/broker_status.h"
 #include "console/ui/views/view.h"
-#include "console/model/freshness.h"
 #include "console/model/outage.h"
 
 static void address_value(const struct row *row, struct cell *c)

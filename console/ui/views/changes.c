@@ -2,7 +2,6 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/change_history.h"
-#include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
 static bool is_incomplete(const struct change *c)

@@ -1,9 +1,6 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
 #include "console/ui/views/details.h"
 
-#include "console/model/clients.h"
-#include "console/model/freshness.h"
-
 static int64_t rate_of(const struct row *row, enum client_measure measure)
 {
     return ((const struct model_client *)row->item)->rates.milli[measure];

@@ -1,6 +1,7 @@
 /* The parts of the views that other views and the detail pane use too. */
 #pragma once
 
+#include "console/term/panel.h"
 #include "console/ui/views/view.h"
 
 /* The details of one broker, for the pane below the brokers view. */
@@ -59,3 +60,19 @@ bool replica_can_lead(const struct model *m, const struct model_partition *p,
 /* Returns the key that chooses `r` in the leader picker, or 0 if it has none. The key is the broker
  * id if every replica's id is one digit, and otherwise a letter. */
 int replica_picker_key(const struct model_partition *p, const struct model_replica *r);
+
+/* Shortens a single name against its neighbours in the snapshot, starting with the prefix that it
+ * shares with them. Each result has at most `cells` cells, is sanitized, and is not padded. */
+
+char *short_names_topic(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
+char *short_names_group(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
+char *short_names_client(const struct model *m, const struct model_client *client, int cells,
+                         char out[TEXT_MAX]);
+/* Shortens the longest word of a title, which is the name of its subject. `m` may be NULL. */
+char *short_names_title(const struct model *m, const char *title, int cells, char out[TEXT_MAX]);
+/* The same for a sentence, which loses its end if it is still too long. */
+char *short_names_sentence(const struct model *m, const char *sentence, int cells,
+                           char out[TEXT_MAX]);
+/* Calls panel_draw() with a title that short_names_title() has shortened. */
+struct area short_names_draw_panel(const struct model *m, struct screen *s, struct area area,
+                                   struct panel_frame frame);

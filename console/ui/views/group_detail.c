@@ -2,13 +2,9 @@
  * member. */
 #include "console/ui/views/details.h"
 
-#include "console/model/causes.h"
-#include "console/model/freshness.h"
-#include "console/model/group_obstacle.h"
-#include "console/model/group_rebalance.h"
+#include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
-#include "console/model/totals.h"
 #include "console/model/advice.h"
 
 struct line {

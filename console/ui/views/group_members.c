@@ -2,7 +2,6 @@
 
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
-#include "console/model/totals.h"
 #include "console/ui/views/details.h"
 
 struct line {

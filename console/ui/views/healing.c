@@ -1,7 +1,6 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
 #include "console/model/healing.h"
 
-#include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
 DEFINE_ROW_TEST(is_blocked, struct model_goal, it->obstacle_count > 0)

@@ -2,7 +2,6 @@
  * directories. */
 
 #include "console/model/damage.h"
-#include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
 static void used_value(const struct row *row, struct cell *c)

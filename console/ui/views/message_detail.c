@@ -3,8 +3,6 @@
 #include "console/ui/views/details.h"
 
 #include "common/base/utf8.h"
-#include "console/model/time_format.h"
-#include "console/ui/views/view.h"
 
 enum { MAX_LINES = 4000, BYTES_PER_LINE = 64 };
 

@@ -4,8 +4,6 @@
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 
-#include "console/model/freshness.h"
-#include "console/model/totals.h"
 #include "console/model/health_conditions.h"
 #include "console/ui/views/overview_internal.h"
 

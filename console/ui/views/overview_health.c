@@ -1,10 +1,8 @@
 /* The overview's health panel. Warnings and critical problems stay at the top whatever is selected;
  * only the notices below them scroll. The frame counts every cause that is not shown. */
 
-#include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
-#include "console/model/totals.h"
-#include "console/ui/views/short_names.h"
+#include "console/ui/views/details.h"
 
 enum {
     SEVERITY_CELLS = 11,

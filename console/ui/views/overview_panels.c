@@ -1,7 +1,6 @@
 /* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
 
-#include "console/model/freshness.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
 

@@ -1,7 +1,5 @@
 /* One partition's writers and readers, above its most frequent keys and its replicas. */
 
-#include "console/model/clients.h"
-#include "console/term/panel.h"
 #include "console/ui/views/details.h"
 
 /* A writer or a reader. */

@@ -1,5 +1,4 @@
 #include "console/actions/engine/action_ops.h"
-#include "console/model/freshness.h"
 #include "console/model/tiering.h"
 #include "console/ui/views/details.h"
 #include "console/model/connect.h"

@@ -1,5 +1,4 @@
 #include "console/ui/views/view.h"
-#include "console/model/freshness.h"
 
 static void role_value(const struct row *row, struct cell *c)
 {

@@ -2,8 +2,6 @@
 
 #include "console/ui/views/view.h"
 #include "console/model/healing.h"
-#include "console/model/freshness.h"
-#include "console/model/meter.h"
 #include "console/model/tiering.h"
 
 enum { METER_CELLS = 10 };

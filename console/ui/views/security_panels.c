@@ -1,8 +1,7 @@
 /* The parts of the Security tab around its table: the line of lists above, and the panels below. */
 
-#include "console/term/panel.h"
 #include "console/ui/views/security.h"
-#include "console/ui/views/short_names.h"
+#include "console/ui/views/details.h"
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
 

@@ -1,7 +1,4 @@
-#include "console/model/backup.h"
-#include "console/model/freshness.h"
 #include "console/model/tiering.h"
-#include "console/model/totals.h"
 #include "console/ui/views/view.h"
 #include "console/model/connect.h"
 

@@ -1,7 +1,6 @@
 /* The list of transactions, and the partitions of one transaction. */
 #include "console/model/transactions.h"
 
-#include "console/model/freshness.h"
 #include "console/ui/views/view.h"
 
 static void cell_status(struct cell *c, enum transaction_status status)

@@ -1,5 +1,5 @@
 #include "tests/unit/console/action_fixture.h"
-#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/copy_progress.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "console/actions/journal/journal.h"
-#include "console/actions/journal/journal_notices.h"
+#include "console/actions/journal/change_history.h"
 #include "console/model/advice.h"
 #include "console/model/causes.h"
 #include "tests/unit/console/action_fixture.h"

@@ -10,7 +10,7 @@
 #include "console/model/damage.h"
 #include "console/model/gaps.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/redact.h"
+#include "console/model/recording/file_format.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };
 

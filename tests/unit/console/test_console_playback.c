@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/command_table.h"
+#include "console/app/commands.h"
 #include "console/app/recording_playback.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

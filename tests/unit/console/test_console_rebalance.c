@@ -11,7 +11,7 @@
 #include "console/actions/journal/journal.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/copy_progress.h"
 
 static struct cluster_state cluster;
 static struct action action;

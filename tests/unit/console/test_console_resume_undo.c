@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/command_table.h"
+#include "console/app/commands.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal.h"
 #include "console/ui/commands.h"

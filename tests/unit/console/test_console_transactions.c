@@ -9,7 +9,7 @@
 #include "console/actions/engine/action.h"
 #include "console/cluster/responses/transaction_scan.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/redact.h"
+#include "console/model/recording/file_format.h"
 
 extern const struct action_ops action_abort_transaction;
 

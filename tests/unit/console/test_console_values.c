@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "console/app/json_output.h"
-#include "console/app/listing_gaps.h"
+#include "console/app/print_view_once.h"
 #include "console/model/clients.h"
 #include "console/model/recording/codec.h"
 #include "console/model/totals.h"
