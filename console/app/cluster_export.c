@@ -75,7 +75,7 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
         wire_str(arena_printf(&arena, "%s%s", prefix, suffix));
     for (int i = 0; i < acls.count; i++) {
         const struct acl *acl = &acls.items[i].acl;
-        if (acl->resource_type == ACL_TOPIC && manifest_prefix_covers(prefix, acl->resource_name)) {
+        if (acl->resource_type == ACL_TOPIC && starts_with(acl->resource_name, prefix)) {
             body.topics.items[body.topics.count++].name =
                 wire_str(arena_printf(&arena, "%.249s%s", acl->resource_name,
                                       acl->pattern_type == ACL_PREFIXED ? suffix : ""));

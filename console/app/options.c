@@ -363,10 +363,9 @@ static const char *store_setting(struct options *o, const struct option_row *row
     if (o->target.set_count == TARGET_MAX_SET) {
         return "fewer connection options on the command line; move some to console.ini";
     }
-    for (int i = 0; i < o->target.set_count; i++) {
-        if (o->target.set[i].name == row->setting && strstr(row->value, "[,...]") != NULL) {
-            return "one list, separated by commas, instead of a repeated option";
-        }
+    if (ARRAY_ANY(item, o->target.set, o->target.set_count,
+                  item->name == row->setting && strstr(row->value, "[,...]") != NULL)) {
+        return "one list, separated by commas, instead of a repeated option";
     }
     o->target.set[o->target.set_count++] = (struct target_option){row->name, row->setting, value};
     return value[0] == '\0' ? row->value : NULL;

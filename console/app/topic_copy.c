@@ -395,7 +395,7 @@ static bool print_remainder(const struct copy *c)
     if (c->options->records.resume == NULL) {
         kafka_command_option(&command, "--resume", k->path);
     }
-    PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, count == 1 ? "" : "s",
+    PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, text_plural(count),
                 (int)command.size, (const char *)command.data);
     return true;
 }
@@ -404,7 +404,7 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
 {
     const struct options *o = c->options;
     int64_t count = o->dry_run ? c->selected : r->produced;
-    char *what = TEXT_FORMAT("%s record%s", TEXT_COUNT(count), count == 1 ? "" : "s");
+    char *what = TEXT_FORMAT("%s record%s", TEXT_COUNT(count), text_plural(count));
     if (count == c->selected) {
         text_add(what, " (%s)", TEXT_SIZE(c->selected_bytes));
     }

@@ -39,7 +39,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
                 "%s:%d: cannot prune with an incomplete export; add what it lacks and remove "
                 "the key `incomplete`",
                 spec->args[0], s->wanted.incomplete_line);
-    } else if (!manifest_prefix_covers(s->wanted.prefix, s->prune_prefix)) {
+    } else if (!starts_with(s->prune_prefix, s->wanted.prefix)) {
         err_set(text, "--prefix %s: %s covers only the names that start with %s", spec->args[1],
                 spec->args[0], s->wanted.prefix);
     } else {
@@ -61,7 +61,7 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     for (int i = 0; i < spec->entry->row_count; i++) {
         const struct action_row *row = &spec->entry->rows[i];
         struct security_entry e;
-        if (manifest_prefix_covers(APPLY_CONFIG_ROW, row->topic)) {
+        if (starts_with(row->topic, APPLY_CONFIG_ROW)) {
             char *key = arena_strdup(&spec->arena, row->topic + strlen(APPLY_CONFIG_ROW));
             const char *name = strsep(&key, " ");
             /* The rows of a new topic have no id. The topic stays, so it keeps its configs. */
@@ -78,7 +78,7 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
             e.value = row->from_text;
             old->entries[old->entry_count++] = (struct manifest_entry){e, i};
             old->security_lines[e.kind] = 1;
-        } else if (!manifest_prefix_covers(APPLY_TOPIC_ROW, row->topic)) {
+        } else if (!starts_with(row->topic, APPLY_TOPIC_ROW)) {
             err_set(text, "the journal's entry for %.300s cannot be restored", row->topic);
             return ERR_UNSUPPORTED;
         }

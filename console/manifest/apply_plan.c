@@ -67,7 +67,7 @@ static const char *format_count(struct planner *pl, int count, const char *noun)
 static bool prunes_topic(const struct planner *pl, const struct model_topic *t)
 {
     return pl->prune_prefix != NULL && pl->wanted->topics_line != 0 && !t->internal &&
-           t->name[0] != '_' && manifest_prefix_covers(pl->prune_prefix, t->name);
+           t->name[0] != '_' && starts_with(t->name, pl->prune_prefix);
 }
 
 /* Makes the checks of `topic create` and `topic alter-config` that brokers do not make. Appends any
@@ -288,7 +288,7 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
 /* Names a created, extended or deleted topic, which an undo cannot restore. */
 static void leave_out_topic(struct planner *pl, const struct action_row *row)
 {
-    if (!manifest_prefix_covers(APPLY_TOPIC_ROW, row->topic) || row->state == ACTION_ROW_FAILED) {
+    if (!starts_with(row->topic, APPLY_TOPIC_ROW) || row->state == ACTION_ROW_FAILED) {
         return;
     }
     const char *name = row->topic + strlen(APPLY_TOPIC_ROW);

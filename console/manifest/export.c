@@ -120,7 +120,7 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
     }
     json_t *topics = ensure_member(root, "topics", json_array);
     for (int i = 0; i < m->topic_count; i++) {
-        if (!m->topics[i].internal && manifest_prefix_covers(prefix, m->topics[i].name)) {
+        if (!m->topics[i].internal && starts_with(m->topics[i].name, prefix)) {
             json_array_append_new(topics, encode_topic(&m->topics[i], gaps));
         }
     }

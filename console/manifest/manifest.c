@@ -253,11 +253,6 @@ bool manifest_has_entry(const struct manifest *m, const struct security_entry *e
     return bsearch(&key, m->entries, (size_t)m->entry_count, sizeof key, compare_entries) != NULL;
 }
 
-bool manifest_prefix_covers(const char *prefix, const char *name)
-{
-    return starts_with(name, prefix);
-}
-
 bool manifest_prefix_covers_entry(const char *prefix, const struct security_entry *e)
 {
     const char *name = e->entity[e->entity[QUOTA_USER] != NULL ? QUOTA_USER : QUOTA_CLIENT];
@@ -266,7 +261,7 @@ bool manifest_prefix_covers_entry(const char *prefix, const struct security_entr
     } else if (e->kind == SECURITY_POLICY) {
         name = e->prefix;
     }
-    return manifest_prefix_covers(prefix, name == NULL ? "" : name);
+    return starts_with(name == NULL ? "" : name, prefix);
 }
 
 bool manifest_ignores_config(const struct model_setting *s)

@@ -54,7 +54,6 @@ bool manifest_has_entry(const struct manifest *m, const struct security_entry *e
 /* Returns true if an ACL's resource, or a quota's user or else its client, starts with `prefix`.
  * Only the empty prefix covers the ACLs on the cluster and the quotas of addresses. */
 bool manifest_prefix_covers_entry(const char *prefix, const struct security_entry *e);
-bool manifest_prefix_covers(const char *prefix, const char *name);
 /* Returns true for a list of throttled replicas. It belongs to a reassignment and names this
  * cluster's brokers, so it is neither exported nor pruned. */
 bool manifest_ignores_config(const struct model_setting *s);

@@ -142,8 +142,8 @@ static const char *separator(const char *list)
 static void add_partitions(char out[TEXT_MAX], int64_t count, const char *state)
 {
     if (count > 0) {
-        text_add(out, "%s%s partition%s %s", separator(out), TEXT_COUNT(count),
-                 count == 1 ? "" : "s", state);
+        text_add(out, "%s%s partition%s %s", separator(out), TEXT_COUNT(count), text_plural(count),
+                 state);
     }
 }
 
@@ -290,7 +290,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     struct model_cause *c =
         add_cause(d, fault == DOWN && !worst->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
                   fault < EVACUATED ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, faults[fault].remedy);
-    text_add(c->what, "broker%s %s %s", count == 1 ? "" : "s", ids,
+    text_add(c->what, "broker%s %s %s", text_plural(count), ids,
              count == 1 ? faults[fault].singular : faults[fault].plural);
     add_partition_symptoms(d, fault, c, c->symptoms);
     add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");

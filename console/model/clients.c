@@ -300,13 +300,10 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
 {
     const struct model_clients *all = clients_of(m);
     const struct client_flood *worst = all->floods;
-    int same = 0;
     for (int i = 1; i < all->flood_count; i++) {
         worst = all->floods[i].percent > worst->percent ? &all->floods[i] : worst;
     }
-    for (int i = 0; i < all->flood_count; i++) {
-        same += same_source(worst, &all->floods[i]);
-    }
+    int same = ARRAY_SUM(int, item, all->floods, all->flood_count, same_source(worst, item));
     client_flood_name(worst, out->what);
     text_add(out->what, " floods broker %d", (int)worst->broker);
     if (same > 1) {

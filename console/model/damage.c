@@ -133,7 +133,7 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         return count;
     }
     text_add(c->what, "%s-%d is damaged at %s on broker%s %s", range->topic, (int)range->partition,
-             damage_offsets_text(range, TEXT_BUFFER), count == 1 ? "" : "s", brokers);
+             damage_offsets_text(range, TEXT_BUFFER), text_plural(count), brokers);
     if (range->state == DAMAGE_REPAIRING) {
         text_add(c->symptoms, "being repaired from another replica");
         text_add(c->remedy, "check the disk for errors");
@@ -212,7 +212,7 @@ void damage_describe_conflicts(const struct model *m, struct model_cause *cause)
                      (int)m->brokers[i].id, damage_offsets_text(&range, TEXT_BUFFER));
             if (others > 0) {
                 text_add(cause->symptoms, "; %s more such replica%s", TEXT_COUNT(others),
-                         others == 1 ? "" : "s");
+                         text_plural(others));
             }
             return;
         }

@@ -86,12 +86,8 @@ void model_update_lag(const struct model *draft, struct model_group *g)
 
 static void flag_idle_brokers(struct model *m)
 {
-    int64_t leaders = 0;
-    int64_t roles = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        leaders += m->brokers[i].leaders;
-        roles += m->brokers[i].leader_roles;
-    }
+    int64_t leaders = ARRAY_SUM(int64_t, b, m->brokers, m->broker_count, b->leaders);
+    int64_t roles = ARRAY_SUM(int64_t, b, m->brokers, m->broker_count, b->leader_roles);
     FOR_EACH_MUTABLE(b, m->brokers, m->broker_count) {
         bool empty = b->replicas == 0 && leaders >= m->broker_count;
         bool evacuated =

@@ -64,7 +64,7 @@ static void check_subtopology(const struct model *m, const struct subtopology *s
 /* An application that lacks a source topic shuts down, so an empty group is checked too. */
 static void check_topology(const struct model *m, struct model_group *g, struct group_obstacle *o)
 {
-    bool is_not_ready = g->state != NULL && strcmp(g->state, "NotReady") == 0;
+    bool is_not_ready = str_equal(g->state, "NotReady");
     if (!is_not_ready && g->member_count > 0) {
         return;
     }
@@ -140,7 +140,7 @@ char *group_obstacle_describe(const struct group_obstacle *o, char out[TEXT_MAX]
     text_add(out, "%s%s ", kinds[o->kind].subject, o->topic);
     if (o->required > 0) {
         text_add(out, "has %s partition%s %s %s", TEXT_COUNT(o->partitions),
-                 o->partitions == 1 ? "" : "s", kinds[o->kind].predicate, TEXT_COUNT(o->required));
+                 text_plural(o->partitions), kinds[o->kind].predicate, TEXT_COUNT(o->required));
     } else {
         text_add(out, "%s", kinds[o->kind].predicate);
     }

@@ -102,10 +102,7 @@ static bool is_stopped(const struct model_healing *h)
 int64_t model_count_healing(const struct model *m)
 {
     const struct model_healing *h = model_healing_of(m);
-    int64_t count = is_stopped(h);
-    FOR_EACH(g, h->goals, h->goal_count) {
-        count += is_noteworthy(m, g);
-    }
+    int64_t count = is_stopped(h) + ARRAY_SUM(int, g, h->goals, h->goal_count, is_noteworthy(m, g));
     return m->quorum.lost ? 0 : count;
 }
 

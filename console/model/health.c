@@ -331,17 +331,10 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
 
 const char *model_health_name(enum model_health v)
 {
-    switch (v) {
-    case MODEL_HEALTH_OK:
-        return "ok";
-    case MODEL_HEALTH_WARNING:
-        return "warning";
-    case MODEL_HEALTH_CRITICAL:
-        return "critical";
-    case MODEL_HEALTH_UNKNOWN:
-        break;
-    }
-    return "unknown";
+    return v == MODEL_HEALTH_OK         ? "ok"
+           : v == MODEL_HEALTH_WARNING  ? "warning"
+           : v == MODEL_HEALTH_CRITICAL ? "critical"
+                                        : "unknown";
 }
 
 const char *model_severity_name(enum model_health severity)

@@ -10,15 +10,16 @@
 
 enum { NEARLY_FULL_PERCENT = 90 };
 
-static bool is_offline(const struct model_partition *p)
-{
-    return model_partition_fault(p) == MODEL_OFFLINE;
-}
+/* Defines the function `name`, which tests whether `condition` holds for `item`. */
+#define DEFINE_TEST(name, type, item, condition)                                                   \
+    static bool name(const struct type *item)                                                      \
+    {                                                                                              \
+        return condition;                                                                          \
+    }                                                                                              \
+    struct type
 
-static bool is_under_min_isr(const struct model_partition *p)
-{
-    return model_partition_fault(p) == MODEL_UNDER_MIN_ISR;
-}
+DEFINE_TEST(is_offline, model_partition, p, model_partition_fault(p) == MODEL_OFFLINE);
+DEFINE_TEST(is_under_min_isr, model_partition, p, model_partition_fault(p) == MODEL_UNDER_MIN_ISR);
 
 static bool is_at_min_isr(const struct model_partition *p)
 {
@@ -28,76 +29,24 @@ static bool is_at_min_isr(const struct model_partition *p)
 }
 
 /* A non-preferred leader is reported only if the preferred replica could be elected. */
-static bool has_moved_leader(const struct model_partition *p)
-{
-    return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) && p->replica_count > 0 &&
-           p->replicas[0].in_sync;
-}
+DEFINE_TEST(has_moved_leader, model_partition, p,
+            p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) && p->replica_count > 0 &&
+                p->replicas[0].in_sync);
 
-static bool is_throttled(const struct model_topic *t)
-{
-    return t->throttled;
-}
-
-static bool has_few_replicas(const struct model_topic *t)
-{
-    return t->advised_replicas > 0;
-}
-
-static bool is_missing(const struct model_broker *b)
-{
-    return !b->alive && !b->fenced;
-}
-
-static bool is_fenced(const struct model_broker *b)
-{
-    return b->fenced;
-}
-
-static bool is_unresponsive(const struct model_broker *b)
-{
-    return b->alive && b->unresponsive_since_ms != 0;
-}
-
-static bool has_full_disk(const struct model_broker *b)
-{
-    return broker_full_dir(b) != NULL;
-}
-
-static bool is_slow(const struct model_broker *b)
-{
-    return broker_is_slow(b, SLOW_RESPONSES);
-}
-
-static bool has_slow_disk(const struct model_broker *b)
-{
-    return broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL);
-}
-
-static bool is_slow_follower(const struct model_broker *b)
-{
-    return broker_is_slow(b, SLOW_FOLLOWER);
-}
-
-static bool is_idle(const struct model_broker *b)
-{
-    return b->idle;
-}
-
-static bool has_failed(const struct model_dir *d)
-{
-    return d->error != NULL;
-}
-
-static bool is_nearly_full(const struct model_dir *d)
-{
-    return model_dir_used_percent(d) > NEARLY_FULL_PERCENT;
-}
-
-static bool is_in_outage(const struct model_group *g)
-{
-    return g->in_outage && !g->muted;
-}
+DEFINE_TEST(is_throttled, model_topic, t, t->throttled);
+DEFINE_TEST(has_few_replicas, model_topic, t, t->advised_replicas > 0);
+DEFINE_TEST(is_missing, model_broker, b, !b->alive && !b->fenced);
+DEFINE_TEST(is_fenced, model_broker, b, b->fenced);
+DEFINE_TEST(is_unresponsive, model_broker, b, b->alive && b->unresponsive_since_ms != 0);
+DEFINE_TEST(has_full_disk, model_broker, b, broker_full_dir(b) != NULL);
+DEFINE_TEST(is_slow, model_broker, b, broker_is_slow(b, SLOW_RESPONSES));
+DEFINE_TEST(has_slow_disk, model_broker, b,
+            broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL));
+DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER));
+DEFINE_TEST(is_idle, model_broker, b, b->idle);
+DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
+DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > NEARLY_FULL_PERCENT);
+DEFINE_TEST(is_in_outage, model_group, g, g->in_outage && !g->muted);
 
 /* A group without consumers is reported only while its lag grows. */
 static bool is_behind(const struct model_group *g)

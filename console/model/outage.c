@@ -21,9 +21,8 @@ struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
 {
     struct outage o = {.model = m, .nodes = nodes, .node_count = count};
     bool loses_voter = false;
-    for (int i = 0; i < m->broker_count; i++) {
-        o.has_unresponsive_brokers |= m->brokers[i].unresponsive_since_ms != 0;
-    }
+    o.has_unresponsive_brokers =
+        ARRAY_ANY(b, m->brokers, m->broker_count, b->unresponsive_since_ms != 0);
     FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (outage_includes(&o, v->node)) {
             loses_voter |= v->voter && model_voter_is_active(m, v) && !is_unresponsive(&o, v->node);
@@ -92,10 +91,8 @@ void outage_count(struct model_impact *impact, struct outage_partition predicted
 struct model_impact outage_impact(const struct outage *o)
 {
     struct model_impact impact = {.loses_quorum = o->loses_quorum};
-    FOR_EACH(t, o->model->topics, o->model->topic_count) {
-        for (int j = 0; j < t->partition_count; j++) {
-            outage_count(&impact, outage_predict(o, &t->partitions[j]));
-        }
+    FOR_EACH_PARTITION(p, o->model) {
+        outage_count(&impact, outage_predict(o, p));
     }
     return impact;
 }

@@ -12,12 +12,9 @@ static int needed_replicas(const struct model_partition *p, int replica_count)
 
 bool outage_target_survives(const struct outage *o, const struct model_partition *p)
 {
-    int kept = 0;
-    int outside = 0;
-    for (int i = 0; i < p->replica_count; i++) {
-        kept += !p->replicas[i].removing;
-        outside += !p->replicas[i].removing && !outage_includes(o, p->replicas[i].broker);
-    }
+    int kept = ARRAY_SUM(int, r, p->replicas, p->replica_count, !r->removing);
+    int outside = ARRAY_SUM(int, r, p->replicas, p->replica_count,
+                            !r->removing && !outage_includes(o, r->broker));
     return outside == kept || outside >= needed_replicas(p, kept);
 }
 

@@ -86,6 +86,8 @@ static void add_note(struct outage_report *r, const char *note)
     r->notes[r->note_count++] = note;
 }
 
+#define ADD_NOTE(r, arena, ...) add_note(r, arena_printf(arena, __VA_ARGS__))
+
 static void list_partitions(struct outage_report *r, struct arena *arena)
 {
     const struct model *m = r->outage.model;
@@ -113,17 +115,13 @@ static void note_unlisted_partitions(struct outage_report *r, struct arena *aren
         }
     }
     if (r->faulty_count > 0) {
-        add_note(
-            r,
-            arena_printf(
-                arena,
-                "Not counted, because they are offline or under min ISR already: %s partition%s.",
-                TEXT_COUNT(r->faulty_count), text_plural(r->faulty_count)));
+        ADD_NOTE(r, arena,
+                 "Not counted, because they are offline or under min ISR already: %s partition%s.",
+                 TEXT_COUNT(r->faulty_count), text_plural(r->faulty_count));
     }
     if (later > 0) {
-        add_note(r, arena_printf(arena,
-                                 "A reassignment in progress will put %s more partition%s at risk.",
-                                 TEXT_COUNT(later), text_plural(later)));
+        ADD_NOTE(r, arena, "A reassignment in progress will put %s more partition%s at risk.",
+                 TEXT_COUNT(later), text_plural(later));
     }
 }
 
@@ -195,7 +193,7 @@ static void note_unread(struct outage_report *r, struct arena *arena, const char
     }
     if (why != NULL) {
         r->is_complete = false;
-        add_note(r, arena_printf(arena, "More %s may be affected: %s.", objects, why));
+        ADD_NOTE(r, arena, "More %s may be affected: %s.", objects, why);
     }
 }
 
@@ -234,20 +232,15 @@ static void note_other_nodes(struct outage_report *r, struct arena *arena)
         }
     }
     if (down[0] != '\0') {
-        add_note(r,
-                 arena_printf(arena, "Brokers that are unresponsive or down already: %s.", down));
+        ADD_NOTE(r, arena, "Brokers that are unresponsive or down already: %s.", down);
     }
     if (has_racks && rackless[0] != '\0') {
-        add_note(r, arena_printf(arena, "Brokers without broker.rack, assumed to survive: %s.",
-                                 rackless));
+        ADD_NOTE(r, arena, "Brokers without broker.rack, assumed to survive: %s.", rackless);
     }
     if (dedicated[0] != '\0') {
-        add_note(
-            r,
-            arena_printf(
-                arena,
-                "Controllers assumed to survive: %s. They report no rack; add them with --broker.",
-                dedicated));
+        ADD_NOTE(r, arena,
+                 "Controllers assumed to survive: %s. They report no rack; add them with --broker.",
+                 dedicated);
     }
 }
 
@@ -260,7 +253,7 @@ struct outage_report outage_report_of(const struct outage *o, struct arena *aren
     const char *doubt = outage_find_doubt(o, &r.impact);
     if (doubt != NULL) {
         r.is_complete = false;
-        add_note(&r, arena_printf(arena, "More partitions may be affected: %s.", doubt));
+        ADD_NOTE(&r, arena, "More partitions may be affected: %s.", doubt);
     }
     if (r.partition_count > 0) {
         list_groups(&r, arena);

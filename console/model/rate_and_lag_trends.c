@@ -136,9 +136,7 @@ static int point_limit(const struct trends *h)
 {
     unsigned count = HASH_COUNT(h->entries);
     int limit = count == 0 ? TIME_SERIES_MAX_POINTS : (int)(ALL_POINTS / count);
-    return limit > TIME_SERIES_MAX_POINTS   ? TIME_SERIES_MAX_POINTS
-           : limit < TIME_SERIES_MIN_POINTS ? TIME_SERIES_MIN_POINTS
-                                            : limit;
+    return MAX(MIN(limit, TIME_SERIES_MAX_POINTS), TIME_SERIES_MIN_POINTS);
 }
 
 /* Objects whose names are too long for a hash key get no time series. */

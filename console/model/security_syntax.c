@@ -541,10 +541,9 @@ static bool parse_quota_word(const struct parser *p, char *word, struct security
     if (info->per_ip != (e.entity[QUOTA_IP] != NULL) && !is_filter(p)) {
         return reject(p, key, info->per_ip ? "requires ip=" : "requires user= or client=");
     }
-    for (int i = 0; i < p->command->entries.count; i++) {
-        if (p->command->entries.items[i].quota == info->key) {
-            return reject(p, key, "the quota is named twice");
-        }
+    if (ARRAY_ANY(item, p->command->entries.items, p->command->entries.count,
+                  item->quota == info->key)) {
+        return reject(p, key, "the quota is named twice");
     }
     e.quota = info->key;
     e.value = word == NULL ? NULL : parse_limit(p, info, word);
@@ -696,7 +695,7 @@ static bool selects_quota(const struct security_entry *filter, const struct secu
         const char *wanted = filter->entity[i];
         const char *name = e->entity[i];
         bool same = wanted == NULL || name == NULL ? wanted == name : strcmp(wanted, name) == 0;
-        bool covers = wanted == NULL || (name != NULL && strcmp(name, "*") == 0);
+        bool covers = wanted == NULL || (str_equal(name, "*"));
         if (!same && !(indirectly && covers)) {
             return false;
         }

@@ -48,8 +48,7 @@ char **state_directory_list(struct arena *arena, const char *folder, const char 
     char **names = arena_array(arena, count > 0 ? (size_t)count + 1 : 1, sizeof *names);
     for (int i = 0, kept = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
-        if (strlen(name) > strlen(suffix) &&
-            strcmp(name + strlen(name) - strlen(suffix), suffix) == 0) {
+        if (strlen(name) > strlen(suffix) && ends_with(name, suffix)) {
             names[kept++] = arena_strdup(arena, name);
         }
         free(entries[i]);

@@ -127,22 +127,10 @@ char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MA
         taken++;
     }
     size_t bytes = strlen(body);
-    size_t pad = (size_t)(cells - taken);
-    if (pad > TEXT_MAX - 1 - bytes) {
-        pad = TEXT_MAX - 1 - bytes;
-    }
-    char *at = out;
-    if (align == TEXT_RIGHT) {
-        memset(at, ' ', pad);
-        at += pad;
-    }
-    memcpy(at, body, bytes);
-    at += bytes;
-    if (align != TEXT_RIGHT) {
-        memset(at, ' ', pad);
-        at += pad;
-    }
-    *at = '\0';
+    size_t pad = MIN((size_t)(cells - taken), TEXT_MAX - 1 - bytes);
+    memset(out, ' ', bytes + pad);
+    memcpy(out + (align == TEXT_RIGHT ? pad : 0), body, bytes);
+    out[bytes + pad] = '\0';
     return out;
 }
 
@@ -194,12 +182,8 @@ static const char *placeholder_text(int64_t value)
 
 char *text_number(int64_t value, char out[TEXT_MAX])
 {
-    if (model_known(value)) {
-        snprintf(out, TEXT_MAX, "%" PRId64, value);
-    } else {
-        snprintf(out, TEXT_MAX, "%s", placeholder_text(value));
-    }
-    return out;
+    return model_known(value) ? text_format(out, "%" PRId64, value)
+                              : text_format(out, "%s", placeholder_text(value));
 }
 
 char *text_group_digits(char text[TEXT_MAX])
@@ -233,27 +217,17 @@ char *text_size(int64_t bytes, char out[TEXT_MAX])
         shown /= 1024;
         unit++;
     }
-    if (unit == 0) {
-        snprintf(out, TEXT_MAX, "%" PRId64 " B", bytes);
-    } else {
-        snprintf(out, TEXT_MAX, "%.1f %s", shown, units[unit]);
-    }
-    return out;
+    return unit == 0 ? text_format(out, "%" PRId64 " B", bytes)
+                     : text_format(out, "%.1f %s", shown, units[unit]);
 }
 
 char *text_age(int64_t age_ms, char out[TEXT_MAX])
 {
     int64_t s = age_ms < 0 ? 0 : age_ms / 1000;
-    if (s < 120) {
-        snprintf(out, TEXT_MAX, "%" PRId64 "s", s);
-    } else if (s < 120 * 60) {
-        snprintf(out, TEXT_MAX, "%" PRId64 "m", s / 60);
-    } else if (s < 48 * 3600) {
-        snprintf(out, TEXT_MAX, "%" PRId64 "h", s / 3600);
-    } else {
-        snprintf(out, TEXT_MAX, "%" PRId64 "d", s / 86400);
-    }
-    return out;
+    return s < 120         ? text_format(out, "%" PRId64 "s", s)
+           : s < 120 * 60  ? text_format(out, "%" PRId64 "m", s / 60)
+           : s < 48 * 3600 ? text_format(out, "%" PRId64 "h", s / 3600)
+                           : text_format(out, "%" PRId64 "d", s / 86400);
 }
 
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX])
@@ -262,18 +236,11 @@ char *text_rate(int64_t rate_milli, char out[TEXT_MAX])
         return text_number(rate_milli, out);
     }
     double per_second = (double)rate_milli / 1000;
-    if (rate_milli == 0) {
-        snprintf(out, TEXT_MAX, "0");
-    } else if (per_second < 9.95) {
-        snprintf(out, TEXT_MAX, "%.1f", per_second);
-    } else if (per_second < 9999.5) {
-        snprintf(out, TEXT_MAX, "%.0f", per_second);
-    } else if (per_second < 999950) {
-        snprintf(out, TEXT_MAX, "%.1fk", per_second / 1e3);
-    } else {
-        snprintf(out, TEXT_MAX, "%.1fM", per_second / 1e6);
-    }
-    return out;
+    return rate_milli == 0       ? text_format(out, "0")
+           : per_second < 9.95   ? text_format(out, "%.1f", per_second)
+           : per_second < 9999.5 ? text_format(out, "%.0f", per_second)
+           : per_second < 999950 ? text_format(out, "%.1fk", per_second / 1e3)
+                                 : text_format(out, "%.1fM", per_second / 1e6);
 }
 
 bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition)

@@ -13,11 +13,6 @@ struct transaction_event {
 DEFINE_ORDER(compare_events, struct transaction_event, COMPARE(a->producer_id, b->producer_id),
              COMPARE(a->offset, b->offset), COMPARE(a->is_marker, b->is_marker));
 
-static void sort_events(struct transaction_event *events, size_t count)
-{
-    ARRAY_SORT(events, count, compare_events);
-}
-
 /* Returns the index of the first event that sorts after the batch, or `count`. */
 static size_t event_after(const struct transaction_event *events, size_t count,
                           const struct batch *batch)
@@ -73,7 +68,7 @@ void batch_reader_init(struct batch_reader *r, const struct fetch_response_parti
                 batch.producer_id, batch.base_offset, true, marker_outcome(in.at, &batch)};
         }
     }
-    sort_events(r->events, r->event_count);
+    ARRAY_SORT(r->events, r->event_count, compare_events);
 }
 
 void marker_index_add(struct marker_index *index, struct wire_records records, int64_t keep_from)
@@ -90,7 +85,7 @@ void marker_index_add(struct marker_index *index, struct wire_records records, i
                 batch.producer_id, batch.base_offset, true, marker_outcome(in.at, &batch)};
         }
     }
-    sort_events(index->events, index->count);
+    ARRAY_SORT(index->events, index->count, compare_events);
     /* Of a producer's consecutive markers with one outcome, the last can stand for all. This keeps
      * the index small behind a transaction that has been hanging for days. */
     size_t kept = 0;
@@ -137,7 +132,7 @@ void batch_reader_add_markers(struct batch_reader *r, const struct marker_index 
     for (size_t i = 0; i < index->count; i++) {
         *MEM_PUSH(r->events, r->event_count, r->event_capacity) = index->events[i];
     }
-    sort_events(r->events, r->event_count);
+    ARRAY_SORT(r->events, r->event_count, compare_events);
 }
 
 void batch_reader_free(struct batch_reader *r)

@@ -57,10 +57,9 @@ static int32_t json_literal_size(const uint8_t *s, int32_t left)
     while (size < left && (isalnum(s[size]) || strchr("+-.", s[size]) != NULL)) {
         size++;
     }
-    for (size_t i = 0; i < sizeof literals / sizeof *literals; i++) {
-        if (size == (int32_t)strlen(literals[i]) && memcmp(s, literals[i], (size_t)size) == 0) {
-            return size;
-        }
+    if (ARRAY_ANY(item, literals, ARRAY_LENGTH(literals),
+                  size == (int32_t)strlen(*item) && memcmp(s, *item, (size_t)size) == 0)) {
+        return size;
     }
     return ARRAY_ALL(c, s, size, strchr("0123456789+-.eE", *c) != NULL) ? size : 0;
 }

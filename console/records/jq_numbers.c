@@ -254,9 +254,7 @@ void jq_numbers_rewrite(const struct jq_numbers *n, struct wire_bytes json, bool
 
 static int compare_substitute(const void *value, const void *entry)
 {
-    double a = *(const double *)value;
-    double b = ((const struct jq_number *)entry)->substitute;
-    return (a > b) - (a < b);
+    return COMPARE(*(const double *)value, ((const struct jq_number *)entry)->substitute);
 }
 
 const struct jq_number *jq_numbers_find(const struct jq_numbers *n, double value)

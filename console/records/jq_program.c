@@ -88,7 +88,7 @@ static bool names_environment(const char *expression)
 struct jq_program *jq_program_compile(const char *expression, size_t max_output_bytes,
                                       struct err_text *error)
 {
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     jq_state *jq = jq_init();
     error->text[0] = '\0';
     jq_set_error_cb(jq, on_compile_error, error);
@@ -99,7 +99,6 @@ struct jq_program *jq_program_compile(const char *expression, size_t max_output_
         err_set(error, "it is empty");
     }
     bool compiled = error->text[0] == '\0' && jq_compile(jq, (char *)text.data);
-    bytes_free(&text);
     if (!compiled) {
         jq_teardown(&jq);
         return NULL;

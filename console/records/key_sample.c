@@ -31,7 +31,7 @@ static struct key_count *count_record(struct key_tally **table, struct tally_id 
 
 static void set_label(struct key_count *count, struct wire_bytes key)
 {
-    struct bytes line = {0};
+    LOCAL_BYTES(line);
     int32_t shown = LABEL_TEXT_BYTES;
     record_format_line(key, shown, RECORD_FORMAT_AUTO, &line);
     if (line.size > LABEL_TEXT_BYTES) {
@@ -42,7 +42,6 @@ static void set_label(struct key_count *count, struct wire_bytes key)
     snprintf(count->label, sizeof count->label, "%s%s", (const char *)line.data,
              key.size > shown ? glyph(GLYPH_ELLIPSIS) : "");
     count->is_null = key.size < 0;
-    bytes_free(&line);
 }
 
 bool key_sample_is_full(const struct key_sample *s)

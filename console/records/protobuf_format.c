@@ -125,19 +125,17 @@ static const char *absolute_path(const char *path, struct arena *arena, struct e
 
 static bool read_descriptor_set(struct compiled *c, const char *path, struct err_text *error)
 {
-    char *data;
+    AUTO_FREE char *data = NULL;
     size_t size;
     if (file_read(path, &data, &size, error) != ERR_NONE) {
         return false;
     }
-    bool is_set = size > 0 && data[0] == LENGTH_DELIMITED_FIELD_1;
-    if (is_set) {
-        bytes_append(&c->descriptors, data, size);
-    } else {
-        err_set(error, "%s is not a descriptor set, and its name does not end in .proto", path);
+    if (size == 0 || data[0] != LENGTH_DELIMITED_FIELD_1) {
+        return ERR_FAIL(error, false,
+                        "%s is not a descriptor set, and its name does not end in .proto", path);
     }
-    mem_free(data);
-    return is_set;
+    bytes_append(&c->descriptors, data, size);
+    return true;
 }
 
 static bool start_files(struct compiled *c, struct setting_list files, struct setting_list search,

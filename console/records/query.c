@@ -275,7 +275,7 @@ static void describe_position(struct position position, char out[TEXT_MAX])
     } else if (position.value > 0) {
         text_add(out, "%s %s%s before the end", TEXT_COUNT(position.value),
                  position.kind == POSITION_BEFORE_END ? "record" : "offset",
-                 position.value == 1 ? "" : "s");
+                 text_plural(position.value));
     } else {
         text_add(out, "%s", position.kind == POSITION_EARLIEST ? "earliest" : "latest");
     }

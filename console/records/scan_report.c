@@ -6,7 +6,7 @@ void scan_report_summary(const struct scan_report *r, const struct query *q, cha
     if (query_is_search(q) || n->matches != n->records) {
         text_add(out, "%s match%s in ", TEXT_COUNT(n->matches), n->matches == 1 ? "" : "es");
     }
-    text_add(out, "%s record%s (%s)", TEXT_COUNT(n->records), n->records == 1 ? "" : "s",
+    text_add(out, "%s record%s (%s)", TEXT_COUNT(n->records), text_plural(n->records),
              TEXT_SIZE(n->bytes));
     if (r->partitions == 1 && r->offsets_read > 0) {
         text_add(out, ", offsets %" PRId64 " to %" PRId64, r->first_offset,

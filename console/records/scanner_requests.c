@@ -43,12 +43,6 @@ void scan_partition_fail(struct scanner *s, struct scan_partition *p, bool retri
     }
 }
 
-static void clear_error(struct scan_partition *p)
-{
-    mem_free(p->error);
-    p->error = NULL;
-}
-
 void scan_partition_add_gap(struct scan_partition *p, const char *description)
 {
     if (p->gap_count++ == 0) {
@@ -206,7 +200,7 @@ static void start_fetching(const struct query *q, struct scan_partition *p)
     }
     if (gap[0] != '\0') {
         scan_partition_add_gap(p, gap);
-        clear_error(p);
+        RELEASE_AND_NULL(mem_free, p->error);
     }
     fetch_from_next(p);
     p->phase = (p->next >= p->end && !q->follow) || q->only_resolves_ranges ? SCAN_ENDED : p->phase;
@@ -218,7 +212,7 @@ static void set_range(const struct query *q, struct scan_partition *p, int64_t f
     p->first = p->next = q->partition == ANY_PARTITION ? MIN(first, p->high_watermark) : first;
     p->end = p->range_end;
     p->has_range = true;
-    clear_error(p);
+    RELEASE_AND_NULL(mem_free, p->error);
     start_fetching(q, p);
 }
 
@@ -357,7 +351,7 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
         }
         return;
     }
-    clear_error(p);
+    RELEASE_AND_NULL(mem_free, p->error);
 }
 
 static void on_records(void *ctx, const struct client_result *result)

@@ -156,7 +156,7 @@ static void add_effect(char effects[TEXT_MAX], int64_t count, const char *effect
 {
     if (count > 0) {
         text_add(effects, "%s%s partition%s would %s", effects[0] == '\0' ? "" : " and ",
-                 TEXT_COUNT(count), count == 1 ? "" : "s", effect);
+                 TEXT_COUNT(count), text_plural(count), effect);
     }
 }
 

@@ -31,8 +31,7 @@ void action_query_release(struct action_query *q)
         return;
     }
     *q->slot = NULL;
-    rest_client_free(q->rest);
-    q->rest = NULL;
+    RELEASE_AND_NULL(rest_client_free, q->rest);
     if (a == NULL) {
         action_query_free(q);
         return;
@@ -85,7 +84,6 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
         .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
     *slot = a->running_query = q;
     a->spec.ops->query(q, &a->spec, a->snapshot);
-    model_unref(a->snapshot);
-    a->snapshot = NULL;
+    RELEASE_AND_NULL(model_unref, a->snapshot);
     action_query_release(q);
 }

@@ -141,7 +141,6 @@ void admin_request_send(struct admin_request *r, struct cluster_target to, int16
 
 void admin_request_free(struct admin_request *r)
 {
-    rest_client_free(r->rest);
-    r->rest = NULL;
+    RELEASE_AND_NULL(rest_client_free, r->rest);
     arena_free(&r->arena);
 }

@@ -164,10 +164,8 @@ static bool may_delete_records(const char *key, const char *from, const char *to
     if (strcmp(key, "remote.storage.enable") == 0) {
         return !str_equal(from, "false") && (to == NULL || strcasecmp(to, "true") != 0);
     }
-    for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
-        if (strcmp(key, bounds[i]) == 0) {
-            return retention_limit(text_or(to, "0")) < retention_limit(text_or(from, "-1"));
-        }
+    if (ARRAY_ANY(item, bounds, ARRAY_LENGTH(bounds), strcmp(key, *item) == 0)) {
+        return retention_limit(text_or(to, "0")) < retention_limit(text_or(from, "-1"));
     }
     return false;
 }

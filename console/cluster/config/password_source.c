@@ -15,8 +15,7 @@ static enum err reject_placeholder(const char *source, char **password, struct e
         return ERR_NONE;
     }
     err_set(text, "%.300s holds a ${...} placeholder instead of a password", source);
-    password_free(*password);
-    *password = NULL;
+    RELEASE_AND_NULL(password_free, *password);
     return ERR_INVALID;
 }
 
@@ -140,8 +139,7 @@ enum err password_get_new(const char *file, char **out, struct err_text *text)
         e = ERR_FAIL(text, ERR_INVALID, "the passwords do not match");
     }
     if (e != ERR_NONE) {
-        password_free(*out);
-        *out = NULL;
+        RELEASE_AND_NULL(password_free, *out);
     }
     password_free(again);
     return e;

@@ -247,10 +247,9 @@ static int64_t get_number(struct codec *c, const struct field_table *t, const st
 static bool is_consistent_group(const struct model_group *g)
 {
     const struct model_topology *topology = topology_of(g);
-    FOR_EACH(offset, g->offsets, g->offset_count) {
-        if (offset->member < -1 || offset->member >= g->member_count) {
-            return false;
-        }
+    if (ARRAY_ANY(offset, g->offsets, g->offset_count,
+                  offset->member < -1 || offset->member >= g->member_count)) {
+        return false;
     }
     FOR_EACH(task, topology->tasks, topology->task_count) {
         if (task->member >= g->member_count || task->subtopology >= topology->subtopology_count) {

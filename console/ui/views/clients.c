@@ -320,7 +320,7 @@ static void describe_problems(const struct model *m, const struct model_client *
     }
     if (c->error != NULL) {
         text_add(out, "%s%s error%s, ", out[0] == '\0' ? "" : "; ",
-                 TEXT_COUNT(c->totals[CLIENT_ERRORS]), c->totals[CLIENT_ERRORS] == 1 ? "" : "s");
+                 TEXT_COUNT(c->totals[CLIENT_ERRORS]), text_plural(c->totals[CLIENT_ERRORS]));
         text_add(out, "the last %s ago: %s in %s", TEXT_AGE(model_age_ms(m, c->error_ms)), c->error,
                  c->error_api);
     }
