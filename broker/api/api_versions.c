@@ -42,25 +42,19 @@ static void fill_ranges(struct request *request, struct api_versions_response *r
     }
 }
 
-struct feature_fill {
-    struct request *request;
-    struct api_versions_response *response;
-};
-
 enum { FEATURES_MAX = 16 };
 
-static bool add_finalized(void *ctx, const struct image_feature *feature)
+static void add_finalized(struct request *request, struct api_versions_response *response,
+                          const struct image_feature *feature)
 {
-    struct feature_fill *fill = ctx;
-    if (fill->response->finalized_features.count == FEATURES_MAX) {
-        return false;
+    if (response->finalized_features.count == FEATURES_MAX) {
+        return;
     }
-    int32_t n = fill->response->finalized_features.count++;
-    fill->response->finalized_features.items[n].name =
-        wire_str(arena_strdup(&fill->request->arena, feature->name));
-    fill->response->finalized_features.items[n].max_version_level = feature->level;
-    fill->response->finalized_features.items[n].min_version_level = feature->level;
-    return true;
+    int32_t n = response->finalized_features.count++;
+    response->finalized_features.items[n].name =
+        wire_str(arena_strdup(&request->arena, feature->name));
+    response->finalized_features.items[n].max_version_level = feature->level;
+    response->finalized_features.items[n].min_version_level = feature->level;
 }
 
 /* Returns the feature ranges in this broker's registration or, without one, those of this build. */
@@ -94,14 +88,15 @@ static void fill_features(struct request *request, struct api_versions_response 
         response->supported_features.items[n].max_version = own[i].max;
     }
     API_RESERVE(request, response->finalized_features, FEATURES_MAX);
-    struct feature_fill fill = {request, response};
-    image_each_feature(request->api->image, add_finalized, &fill);
+    FOR_EACH_FEATURE(feature, request->api->image) {
+        add_finalized(request, response, feature);
+    }
     /* kraft.version comes from the quorum, not from a FeatureLevelRecord. */
     const struct quorum *quorum = request->api->quorum;
     struct image_feature kraft = {.name = "kraft.version",
                                   .level = quorum != NULL ? quorum_kraft_version(quorum) : 0};
     if (kraft.level > 0) {
-        (void)add_finalized(&fill, &kraft);
+        add_finalized(request, response, &kraft);
     }
     response->finalized_features_epoch = image_offset(request->api->image);
 }

@@ -29,21 +29,6 @@ static void add_acl(struct listing *listing, const struct acl *acl)
     listing->previous = acl;
 }
 
-struct matches {
-    struct acl filter;
-    const struct acl **items;
-    size_t count;
-};
-
-static bool add_if_matching(void *ctx, const struct image_entry *entry)
-{
-    struct matches *matches = ctx;
-    if (acl_filter_matches(&matches->filter, &entry->acl)) {
-        matches->items[matches->count++] = &entry->acl;
-    }
-    return true;
-}
-
 static int by_pattern(const void *a, const void *b)
 {
     const struct acl *x = *(const struct acl *const *)a;
@@ -60,17 +45,21 @@ static void list_acls(struct request *request, void *message)
 {
     const struct describe_acls_request *body = request->body;
     const struct image *image = request_image(request);
-    struct matches matches = {.filter = ACL_FILTER_OF(&request->arena, body),
-                              .items = arena_array(&request->arena,
-                                                   image_entry_count(image, IMAGE_ACL) + 1,
-                                                   sizeof(struct acl *))};
-    image_each_entry(image, IMAGE_ACL, add_if_matching, &matches);
-    qsort(matches.items, matches.count, sizeof(struct acl *), by_pattern);
+    struct acl filter = ACL_FILTER_OF(&request->arena, body);
+    const struct acl **matches =
+        arena_array(&request->arena, image_entry_count(image, IMAGE_ACL) + 1, sizeof(struct acl *));
+    size_t count = 0;
+    FOR_EACH_ENTRY(entry, image, IMAGE_ACL) {
+        if (acl_filter_matches(&filter, &entry->acl)) {
+            matches[count++] = &entry->acl;
+        }
+    }
+    qsort(matches, count, sizeof(struct acl *), by_pattern);
     struct listing listing = {.response = message};
-    listing.next = arena_array(&request->arena, matches.count, sizeof *listing.next);
-    API_RESERVE(request, listing.response->resources, matches.count);
-    for (size_t i = 0; i < matches.count; i++) {
-        add_acl(&listing, matches.items[i]);
+    listing.next = arena_array(&request->arena, count, sizeof *listing.next);
+    API_RESERVE(request, listing.response->resources, count);
+    for (size_t i = 0; i < count; i++) {
+        add_acl(&listing, matches[i]);
     }
 }
 

@@ -67,13 +67,12 @@ static bool is_same_entity(const struct image_quota_entity *a, const struct imag
     return true;
 }
 
-static bool add_quota(void *ctx, const struct image_entry *from)
+static void add_quota(struct listing *listing, const struct image_entry *from)
 {
-    struct listing *listing = ctx;
     struct describe_client_quotas_response *response = listing->response;
     const struct image_quota_entity *entity = &from->quota.entity;
     if (!matches(listing, entity)) {
-        return true;
+        return;
     }
     if (listing->last == NULL || !is_same_entity(listing->last, entity)) {
         struct describe_client_quotas_response_entry *entry =
@@ -92,7 +91,6 @@ static bool add_quota(void *ctx, const struct image_entry *from)
     *listing->next_value++ = (struct describe_client_quotas_response_value){
         wire_str(from->quota.key), from->quota.value};
     response->entries.items[response->entries.count - 1].values.count++;
-    return true;
 }
 
 static void list_quotas(struct request *request, void *message)
@@ -107,7 +105,9 @@ static void list_quotas(struct request *request, void *message)
         size_t count = image_entry_count(request_image(request), IMAGE_QUOTA);
         API_RESERVE(request, response->entries, count);
         listing.next_value = arena_array(&request->arena, count, sizeof *listing.next_value);
-        image_each_entry(request_image(request), IMAGE_QUOTA, add_quota, &listing);
+        FOR_EACH_ENTRY(entry, request_image(request), IMAGE_QUOTA) {
+            add_quota(&listing, entry);
+        }
     }
 }
 

@@ -21,32 +21,6 @@ static void add(struct fill *fill, int32_t id, const struct image_endpoint *endp
     fill->response->brokers.items[n].is_fenced = fenced;
 }
 
-static bool add_broker(void *ctx, const struct image_broker *broker)
-{
-    struct fill *fill = ctx;
-    const struct image_endpoint *endpoint =
-        image_broker_endpoint(broker, fill->request->context.listener_name);
-    if (endpoint != NULL && (!broker->fenced || fill->include_fenced)) {
-        add(fill, broker->id, endpoint, broker->rack, broker->fenced);
-    }
-    return true;
-}
-
-static bool add_controller(void *ctx, const struct image_controller *controller)
-{
-    struct fill *fill = ctx;
-    if (fill->response->brokers.count == CONTROLLERS_MAX) {
-        return false;
-    }
-    FOR_EACH(endpoint, controller->endpoints, controller->endpoint_count) {
-        if (strcasecmp(endpoint->listener, fill->request->context.listener_name) == 0) {
-            add(fill, controller->id, endpoint, NULL, false);
-            break;
-        }
-    }
-    return true;
-}
-
 /* Handles DescribeCluster on a controller that has no cluster id yet. The response is an error, but
  * it includes this node's id and its configured voters. The controllers of a new cluster use these
  * to check that they all have the same voter list (see server/cluster_id.c). */
@@ -93,14 +67,30 @@ void api_describe_cluster(struct request *request)
         describe_unformatted(&fill);
     } else if (listener_type == ENDPOINT_BROKERS) {
         API_RESERVE(request, response->brokers, image_broker_count(image));
-        image_each_broker(image, add_broker, &fill);
+        FOR_EACH_BROKER(broker, image) {
+            const struct image_endpoint *endpoint =
+                image_broker_endpoint(broker, request->context.listener_name);
+            if (endpoint != NULL && (!broker->fenced || fill.include_fenced)) {
+                add(&fill, broker->id, endpoint, broker->rack, broker->fenced);
+            }
+        }
         if (response->brokers.count > 0) {
             uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;
             response->controller_id = response->brokers.items[pick].broker_id;
         }
     } else {
         API_RESERVE(request, response->brokers, CONTROLLERS_MAX);
-        image_each_controller(image, add_controller, &fill);
+        FOR_EACH_CONTROLLER(controller, image) {
+            if (response->brokers.count == CONTROLLERS_MAX) {
+                break;
+            }
+            FOR_EACH(endpoint, controller->endpoints, controller->endpoint_count) {
+                if (strcasecmp(endpoint->listener, request->context.listener_name) == 0) {
+                    add(&fill, controller->id, endpoint, NULL, false);
+                    break;
+                }
+            }
+        }
         response->controller_id =
             request->api->quorum != NULL ? quorum_leader(request->api->quorum) : -1;
     }

@@ -34,13 +34,6 @@ void request_run_in_slices(struct request *request, bool (*step)(struct request 
     run_slice(request);
 }
 
-static bool buffer_topic(void *ctx, const struct image_topic *topic)
-{
-    struct topic_cursor *cursor = ctx;
-    cursor->topics[cursor->count++] = topic;
-    return cursor->count < (int)(sizeof cursor->topics / sizeof(struct image_topic *));
-}
-
 const struct image_topic *topic_cursor_next(struct topic_cursor *cursor,
                                             const struct request *request)
 {
@@ -50,8 +43,12 @@ const struct image_topic *topic_cursor_next(struct topic_cursor *cursor,
         const char *from = has_started ? cursor->topics[cursor->count - 1]->name : cursor->from;
         cursor->count = 0;
         cursor->next = has_started;
-        image_each_topic_from(request_image(request), from != NULL ? from : "", buffer_topic,
-                              cursor);
+        FOR_EACH_TOPIC_FROM(topic, request_image(request), from != NULL ? from : "") {
+            cursor->topics[cursor->count++] = topic;
+            if (cursor->count >= (int)(sizeof cursor->topics / sizeof(struct image_topic *))) {
+                break;
+            }
+        }
     }
     return cursor->next < cursor->count ? cursor->topics[cursor->next++] : NULL;
 }

@@ -24,27 +24,6 @@ static void add(struct fill *fill, const char *name)
     fill->response->config_resources.items[n].resource_type = fill->type;
 }
 
-static bool add_topic(void *ctx, const struct image_topic *topic)
-{
-    struct fill *fill = ctx;
-    add(fill, arena_strdup(&fill->request->arena, topic->name));
-    return true;
-}
-
-static bool add_broker(void *ctx, const struct image_broker *broker)
-{
-    struct fill *fill = ctx;
-    add(fill, arena_printf(&fill->request->arena, "%d", broker->id));
-    return true;
-}
-
-static bool add_configured(void *ctx, const struct image_configs *configs)
-{
-    struct fill *fill = ctx;
-    add(fill, arena_strdup(&fill->request->arena, configs->name));
-    return true;
-}
-
 /* Returns the requested resource types as a bit mask, or 0 if any type is unknown. */
 static int requested_types(const struct list_config_resources_request *body)
 {
@@ -75,17 +54,23 @@ static void list_resources(struct request *request, void *message)
     response->config_resources.count = 0;
     for (fill.type = GROUP; fill.type >= CLIENT_METRICS; fill.type /= 2) {
         if (types & fill.type) {
-            image_each_configs_of(image, (enum image_resource)fill.type, add_configured, &fill);
+            FOR_EACH_CONFIGS(configs, image, (enum image_resource)fill.type) {
+                add(&fill, arena_strdup(&request->arena, configs->name));
+            }
         }
     }
     for (fill.type = BROKER_LOGGER; fill.type >= BROKER; fill.type /= 2) {
         if (types & fill.type) {
-            image_each_broker(image, add_broker, &fill);
+            FOR_EACH_BROKER(broker, image) {
+                add(&fill, arena_printf(&request->arena, "%d", broker->id));
+            }
         }
     }
     if (types & TOPIC) {
         fill.type = TOPIC;
-        image_each_topic(image, add_topic, &fill);
+        FOR_EACH_TOPIC(topic, image) {
+            add(&fill, arena_strdup(&request->arena, topic->name));
+        }
     }
 }
 

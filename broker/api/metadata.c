@@ -23,21 +23,6 @@ struct fill {
     struct api_seen *unknown_names;
 };
 
-static bool add_broker(void *ctx, const struct image_broker *broker)
-{
-    struct fill *fill = ctx;
-    const struct image_endpoint *endpoint = api_endpoint(fill->request, broker->id);
-    if (endpoint == NULL) {
-        return true;
-    }
-    int32_t n = fill->response->brokers.count++;
-    fill->response->brokers.items[n].node_id = broker->id;
-    fill->response->brokers.items[n].host = wire_str(endpoint->host);
-    fill->response->brokers.items[n].port = endpoint->port;
-    fill->response->brokers.items[n].rack = wire_str(broker->rack);
-    return true;
-}
-
 /* Removes the brokers without an endpoint from `ids`, and returns how many remain. */
 static int32_t keep_reachable(const struct request *request, int32_t *ids, int32_t count)
 {
@@ -291,7 +276,17 @@ void api_metadata(struct request *request)
     fill->request = request;
     fill->response = response;
     API_RESERVE(request, response->brokers, image_broker_count(image));
-    image_each_broker(image, add_broker, fill);
+    FOR_EACH_BROKER(broker, image) {
+        const struct image_endpoint *endpoint = api_endpoint(request, broker->id);
+        if (endpoint == NULL) {
+            continue;
+        }
+        int32_t n = response->brokers.count++;
+        response->brokers.items[n].node_id = broker->id;
+        response->brokers.items[n].host = wire_str(endpoint->host);
+        response->brokers.items[n].port = endpoint->port;
+        response->brokers.items[n].rack = wire_str(broker->rack);
+    }
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations = api_authorized_operations(
         request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);

@@ -47,35 +47,24 @@ void api_restore_or_claim(struct request *request)
     }
 }
 
-struct restore_listing {
-    struct request *request;
-    struct describe_restores_response *response;
-};
-
-static bool list_restore(void *ctx, const struct stored_row *row)
+static void list_restores(struct request *request, void *message)
 {
-    const struct restore_listing *listing = ctx;
-    struct request *request = listing->request;
     const struct describe_restores_request *body = request->body;
+    struct describe_restores_response *response = message;
     const struct image *image = request_image(request);
-    struct uuid id;
-    bool is_wanted = uuid_parse(row->key, &id) &&
-                     (uuid_is_zero(&body->topic_id) || uuid_equal(&id, &body->topic_id));
-    restored_topic *topic = is_wanted ? restores_get_topic(image, &id, &request->arena) : NULL;
-    if (topic != NULL) {
-        ITEMS_NEW(&request->arena, topic->partitions, topic->partition_count);
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            topic->partitions.items[i] = restores_get_partition(image, &id, i, &request->arena);
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        struct uuid id;
+        bool is_wanted = uuid_parse(row->key, &id) &&
+                         (uuid_is_zero(&body->topic_id) || uuid_equal(&id, &body->topic_id));
+        restored_topic *topic = is_wanted ? restores_get_topic(image, &id, &request->arena) : NULL;
+        if (topic != NULL) {
+            ITEMS_NEW(&request->arena, topic->partitions, topic->partition_count);
+            for (int32_t i = 0; i < topic->partition_count; i++) {
+                topic->partitions.items[i] = restores_get_partition(image, &id, i, &request->arena);
+            }
+            *API_APPEND(request, response->topics) = *topic;
         }
-        *API_APPEND(request, listing->response->topics) = *topic;
     }
-    return true;
-}
-
-static void list_restores(struct request *request, void *response)
-{
-    stored_table_each(request_image(request), STORED_RESTORES, "", list_restore,
-                      &(struct restore_listing){request, response});
 }
 
 void api_describe_restores(struct request *request)

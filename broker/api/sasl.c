@@ -9,18 +9,6 @@ void api_authenticate(struct request *request)
     request->api->authenticate(request->api->ctx, request);
 }
 
-struct user_names {
-    const char **items;
-    size_t count;
-};
-
-static bool collect_user(void *ctx, const struct image_entry *entry)
-{
-    struct user_names *names = ctx;
-    names->items[names->count++] = entry->scram.user;
-    return true;
-}
-
 static void describe_user(struct request *request, const char *user,
                           struct describe_user_scram_credentials_response_result *result)
 {
@@ -47,23 +35,26 @@ static void list_credentials(struct request *request, void *message)
     bool all = body->users.count <= 0;
     size_t capacity =
         all ? image_entry_count(request_image(request), IMAGE_SCRAM) : (size_t)body->users.count;
-    struct user_names names = {arena_array(&request->arena, capacity + 1, sizeof *names.items), 0};
+    const char **names = arena_array(&request->arena, capacity + 1, sizeof *names);
+    size_t name_count = 0;
     if (all) {
-        image_each_entry(request_image(request), IMAGE_SCRAM, collect_user, &names);
+        FOR_EACH_ENTRY(entry, request_image(request), IMAGE_SCRAM) {
+            names[name_count++] = entry->scram.user;
+        }
     }
     for (int32_t i = 0; i < body->users.count; i++) {
-        names.items[names.count++] = wire_str_dup(&request->arena, body->users.items[i].name);
+        names[name_count++] = wire_str_dup(&request->arena, body->users.items[i].name);
     }
-    qsort(names.items, names.count, sizeof *names.items, str_compare_elements);
-    API_ARRAY(request, response->results, names.count);
+    qsort(names, name_count, sizeof *names, str_compare_elements);
+    API_ARRAY(request, response->results, name_count);
     int32_t count = 0;
-    for (size_t i = 0; i < names.count; i++) {
-        if (i == 0 || strcmp(names.items[i - 1], names.items[i]) != 0) {
-            describe_user(request, names.items[i], &response->results.items[count++]);
+    for (size_t i = 0; i < name_count; i++) {
+        if (i == 0 || strcmp(names[i - 1], names[i]) != 0) {
+            describe_user(request, names[i], &response->results.items[count++]);
         } else if (!all) {
             response->results.items[count - 1] =
                 (struct describe_user_scram_credentials_response_result){
-                    .user = wire_str(names.items[i]),
+                    .user = wire_str(names[i]),
                     .error_code = KAFKA_DUPLICATE_RESOURCE,
                     .error_message = wire_str("the request names this user more than once")};
         }

@@ -64,10 +64,9 @@ static size_t acl_bytes(const struct acl *acl)
            (acl->host != NULL ? strlen(acl->host) : 0);
 }
 
-static bool add_candidate(void *ctx, const struct image_entry *entry)
+static bool add_candidate(struct progress *p, const struct image_entry *entry)
 {
     enum { COMPARISONS_PER_ITEM = 100 };
-    struct progress *p = ctx;
     if (!task_may_continue(p->controller, (size_t)entry->record.size)) {
         p->next_id = entry->acl.id;
         return false;
@@ -102,7 +101,11 @@ static bool index_candidates(struct progress *p)
     }
     if (!p->is_indexed && !task_is_paused(p->controller)) {
         struct uuid from = p->next_id;
-        image_each_acl_from(p->controller->image, &from, add_candidate, p);
+        FOR_EACH_ACL_FROM(entry, p->controller->image, &from) {
+            if (!add_candidate(p, entry)) {
+                break;
+            }
+        }
         p->is_indexed = !task_is_paused(p->controller);
     }
     return p->is_indexed;

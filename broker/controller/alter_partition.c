@@ -39,12 +39,7 @@ struct isr_update {
     const char *reason;
 };
 
-void alter_partition_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct alter_partition_response *response = call->response;
-    ASSERT(message != NULL && error != 0);
-    response->error_code = error;
-}
+DEFINE_REJECT_CODE(alter_partition)
 
 static int16_t reject_partition(struct isr_update *isr_update, int16_t error, const char *reason)
 {

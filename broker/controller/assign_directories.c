@@ -29,12 +29,7 @@ struct assignment {
     int32_t rejected;
 };
 
-void assign_replicas_to_dirs_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct assign_replicas_to_dirs_response *response = call->response;
-    ASSERT(message != NULL && error != 0);
-    response->error_code = error;
-}
+DEFINE_REJECT_CODE(assign_replicas_to_dirs)
 
 static void put_directory(struct assignment *assignment, const struct image_topic *topic,
                           const struct image_partition *partition, int32_t index)

@@ -55,20 +55,6 @@ static void store_node_principal(const struct controller *controller, int32_t id
     }
 }
 
-struct node_pruning {
-    const struct image *image;
-    struct record_list *records;
-};
-
-static bool prune_node_principal(void *ctx, const struct stored_row *row)
-{
-    const struct node_pruning *pruning = ctx;
-    if (!is_registered_node(pruning->image, (int32_t)strtol(row->key, NULL, 10))) {
-        stored_table_put(pruning->records, STORED_NODE_PRINCIPALS, row->key, NULL);
-    }
-    return pruning->records->count < PRUNED_PRINCIPALS_MAX;
-}
-
 void controller_node_reported(struct controller *controller, const struct ping_request *ping,
                               const char *sender)
 {
@@ -93,8 +79,14 @@ void controller_node_reported(struct controller *controller, const struct ping_r
     /* Only a full table is pruned, because a node that has yet to register stores its rows again.
      */
     if (stored_table_room(controller->image, STORED_NODE_PRINCIPALS) == 0) {
-        stored_table_each(controller->image, STORED_NODE_PRINCIPALS, "", prune_node_principal,
-                          &(struct node_pruning){controller->image, &records});
+        FOR_EACH_ROW(row, controller->image, STORED_NODE_PRINCIPALS, "") {
+            if (!is_registered_node(controller->image, (int32_t)strtol(row->key, NULL, 10))) {
+                stored_table_put(&records, STORED_NODE_PRINCIPALS, row->key, NULL);
+            }
+            if (records.count >= PRUNED_PRINCIPALS_MAX) {
+                break;
+            }
+        }
     }
     if (records.count > 0 && !controller_is_busy(controller)) {
         (void)controller_append(controller, &records, true); /* The next ping tries again. */
@@ -102,26 +94,9 @@ void controller_node_reported(struct controller *controller, const struct ping_r
     record_list_free(&records);
 }
 
-struct node_search {
-    const struct image *image;
-    const char *principal;
-    int32_t found_id;
-};
-
-static bool match_node(void *ctx, const struct stored_row *row)
-{
-    struct node_search *search = ctx;
-    int32_t id = (int32_t)strtol(row->key, NULL, 10);
-    if (strcmp(row->value, search->principal) == 0 && is_registered_node(search->image, id)) {
-        search->found_id = id;
-    }
-    return search->found_id < 0;
-}
-
 /* Returns the id of a node that logs in as `principal`, or -1. */
 static int32_t find_node_of(const struct controller *controller, const char *principal)
 {
-    struct node_search search = {controller->image, principal, -1};
     struct ping_request self = {0};
     if (controller->writer.describe_self != NULL) {
         controller->writer.describe_self(controller->writer.ctx, &self);
@@ -130,8 +105,14 @@ static int32_t find_node_of(const struct controller *controller, const char *pri
                   wire_str_is(*own, principal))) {
         return self.node_id;
     }
-    stored_table_each(controller->image, STORED_NODE_PRINCIPALS, "", match_node, &search);
-    return search.found_id;
+    FOR_EACH_ROW(row, controller->image, STORED_NODE_PRINCIPALS, "") {
+        int32_t id = (int32_t)strtol(row->key, NULL, 10);
+        if (id >= 0 && strcmp(row->value, principal) == 0 &&
+            is_registered_node(controller->image, id)) {
+            return id;
+        }
+    }
+    return -1;
 }
 
 static int16_t check_block(const struct controller *controller, const char *principal,
@@ -192,60 +173,46 @@ void block_principal_handle(struct controller *controller, struct api_call *call
 
 DEFINE_REJECT(block_principal)
 
-struct block_listing {
-    const struct controller *controller;
-    struct arena *arena;
-    struct list_blocked_principals_response *response;
-};
-
-static bool list_block(void *ctx, const struct stored_row *row)
-{
-    const struct block_listing *l = ctx;
-    char *by = NULL;
-    int64_t blocked_ms = strtoll(row->value, &by, 10);
-    l->response->principals.items[l->response->principals.count++] =
-        (struct list_blocked_principals_response_principal){
-            wire_str(arena_strdup(l->arena, row->key)),
-            wire_str(arena_strdup(l->arena, by + strspn(by, " "))), blocked_ms};
-    return true;
-}
-
 /* This node needs no report, because it responds only after it has applied what it has listed. */
-static void list_if_unconfirmed(const struct block_listing *l, int32_t id)
+static void list_if_unconfirmed(const struct controller *controller,
+                                struct list_blocked_principals_response *response, int32_t id)
 {
-    const struct node_report *report = report_of(l->controller, id);
-    int64_t offset = stored_table_blocks_offset(l->controller->image);
-    if (offset >= 0 && id != l->controller->config.node_id &&
+    const struct node_report *report = report_of(controller, id);
+    int64_t offset = stored_table_blocks_offset(controller->image);
+    if (offset >= 0 && id != controller->config.node_id &&
         (report == NULL || report->blocks_offset != offset ||
-         env_now_ms(l->controller->env) - report->received_ms > REPORT_LIFETIME_MS)) {
-        l->response->unconfirmed_nodes.items[l->response->unconfirmed_nodes.count++] = id;
+         env_now_ms(controller->env) - report->received_ms > REPORT_LIFETIME_MS)) {
+        response->unconfirmed_nodes.items[response->unconfirmed_nodes.count++] = id;
     }
-}
-
-static bool list_unconfirmed_broker(void *ctx, const struct image_broker *broker)
-{
-    list_if_unconfirmed(ctx, broker->id);
-    return true;
 }
 
 void list_blocked_principals_handle(struct controller *controller, struct api_call *call,
                                     struct record_list *records UNUSED)
 {
     const struct image *image = controller->image;
-    struct block_listing l = {controller, call->arena, call->response};
+    struct list_blocked_principals_response *response = call->response;
     int32_t voter_count = 0;
     while (voter_id_at(controller, voter_count) >= 0) {
         voter_count++;
     }
-    ITEMS_RESERVE(l.arena, l.response->principals,
+    ITEMS_RESERVE(call->arena, response->principals,
                   stored_table_count(image, STORED_BLOCKED_PRINCIPALS));
-    ITEMS_RESERVE(l.arena, l.response->unconfirmed_nodes,
+    ITEMS_RESERVE(call->arena, response->unconfirmed_nodes,
                   image_broker_count(image) + (size_t)voter_count);
-    stored_table_each(image, STORED_BLOCKED_PRINCIPALS, "", list_block, &l);
-    image_each_broker(image, list_unconfirmed_broker, &l);
+    FOR_EACH_ROW(row, image, STORED_BLOCKED_PRINCIPALS, "") {
+        char *by = NULL;
+        int64_t blocked_ms = strtoll(row->value, &by, 10);
+        response->principals.items[response->principals.count++] =
+            (struct list_blocked_principals_response_principal){
+                wire_str(arena_strdup(call->arena, row->key)),
+                wire_str(arena_strdup(call->arena, by + strspn(by, " "))), blocked_ms};
+    }
+    FOR_EACH_BROKER(broker, image) {
+        list_if_unconfirmed(controller, response, broker->id);
+    }
     for (int32_t i = 0; i < voter_count; i++) {
         if (image_broker(image, voter_id_at(controller, i)) == NULL) {
-            list_if_unconfirmed(&l, voter_id_at(controller, i));
+            list_if_unconfirmed(controller, response, voter_id_at(controller, i));
         }
     }
 }

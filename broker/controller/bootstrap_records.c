@@ -12,12 +12,6 @@ static void abort_open_transaction(const struct controller *controller, struct r
              "controller: aborting a metadata transaction left open by the previous controller");
 }
 
-static bool add_entry(void *records, const struct image_entry *entry)
-{
-    record_list_add_framed(records, entry->record);
-    return true;
-}
-
 void bootstrap_records(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
@@ -46,7 +40,9 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     }
     const struct image *bootstrap = controller->config.bootstrap;
     for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
-        image_each_entry(bootstrap, kind, add_entry, records);
+        FOR_EACH_ENTRY(entry, bootstrap, kind) {
+            record_list_add_framed(records, entry->record);
+        }
     }
     stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      UUID_TEXT(&controller->config.incarnation_id));

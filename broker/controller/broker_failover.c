@@ -329,40 +329,27 @@ void failovers_drop(struct controller *controller)
     env_timer_cancel(controller->env, &controller->election_timer);
 }
 
-struct clearing {
-    struct controller *controller;
-    const struct image *image; /* the image with the pending records applied */
-    struct record_list *records;
-    int32_t cleared;
-};
-
-static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
-                               const struct image_partition *partition)
-{
-    struct clearing *clearing = ctx;
-    LOCAL_ARENA(arena);
-    struct partition_change change = partition_change_of(clearing->controller, topic, partition,
-                                                         &arena, "min.insync.replicas changed");
-    change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
-    struct image_partition after;
-    if (elr_high_watermark_can_advance(&change, partition)) {
-        clearing->cleared += partition_change_add(&change, clearing->records, &after);
-    }
-    return true;
-}
-
 void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
                                 struct record_list *records)
 {
     if (records->count == 0) {
         return;
     }
-    struct clearing clearing = {controller, next_image, records, 0};
-    image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
-    if (clearing.cleared > 0) {
+    int32_t cleared = 0;
+    FOR_EACH_IN_SET(at, controller->image, IMAGE_WITH_ELR, NO_BROKER) {
+        LOCAL_ARENA(arena);
+        struct partition_change change = partition_change_of(controller, at.topic, at.partition,
+                                                             &arena, "min.insync.replicas changed");
+        change.min_isr = elr_min_isr(controller, next_image, at.topic->name);
+        struct image_partition after;
+        if (elr_high_watermark_can_advance(&change, at.partition)) {
+            cleared += partition_change_add(&change, records, &after);
+        }
+    }
+    if (cleared > 0) {
         env_info(controller->env,
                  "controller: cleared the eligible leader replicas of %" PRId32
                  " partition(s) whose ISR satisfies the new min.insync.replicas",
-                 clearing.cleared);
+                 cleared);
     }
 }

@@ -97,7 +97,7 @@ static void drop_active_state(struct controller *controller)
     failovers_drop(controller);
     placement_reset(controller);
     policies_reset(controller);
-    leader_rebalance_stop(controller);
+    env_timer_cancel(controller->env, &controller->balance_timer);
     delegation_tokens_stop(controller);
     healing_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);

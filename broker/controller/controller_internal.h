@@ -70,15 +70,6 @@ struct session {
     UT_hash_handle hh;
 };
 
-/* The numbers of leaders and replicas that this controller has placed on a broker since it became
- * active. See replica_placement.c. */
-struct broker_load {
-    int32_t broker_id;
-    int64_t leader_count;
-    int64_t replica_count;
-    UT_hash_handle hh;
-};
-
 /* Counts the partitions that the pending metadata records take offline or give an unclean leader.
  * Only the totals are logged, after the append, because one broker failure can affect thousands of
  * partitions. */
@@ -457,7 +448,6 @@ void delegation_tokens_stop(struct controller *controller);
 
 /* These start and stop the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
-void leader_rebalance_stop(struct controller *controller);
 /* Adds a record that elects the preferred replica. Returns false if it leads already, or cannot. */
 bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
                             const struct image_partition *partition, struct record_list *records);
@@ -563,6 +553,12 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
         response->error_message = wire_str(message);                                               \
     }
 
+/* The same for a response that has no message. */
+#define DEFINE_REJECT_CODE(concern)                                                                \
+    void concern##_reject(struct api_call *call, int16_t error, UNUSED const char *message)        \
+    {                                                                                              \
+        ((struct concern##_response *)call->response)->error_code = error;                         \
+    }
 HANDLERS(alter_partition);
 HANDLERS(assign_replicas_to_dirs);
 HANDLERS(elect_leaders);

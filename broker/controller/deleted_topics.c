@@ -194,17 +194,9 @@ struct held_entry {
 };
 
 struct held_list {
-    struct arena *arena;
     struct held_entry *items;
     size_t count;
 };
-
-static bool add_held_entry(void *ctx, const struct stored_row *row)
-{
-    struct held_list *list = ctx;
-    list->count += held_topic_parse(row, list->arena, &list->items[list->count].topic);
-    return true;
-}
 
 static int compare_principals(const struct held_topic *a, const struct held_topic *b)
 {
@@ -220,9 +212,11 @@ DEFINE_ORDER(by_usage, struct held_entry, COMPARE(a->usage, b->usage), held_topi
 
 static struct held_list list_held(const struct image *image, struct arena *arena)
 {
-    struct held_list list = {.arena = arena};
+    struct held_list list = {0};
     ITEMS_RESERVE(arena, list, stored_table_count(image, STORED_HELD_TOPICS));
-    stored_table_each(image, STORED_HELD_TOPICS, "", add_held_entry, &list);
+    FOR_EACH_ROW(row, image, STORED_HELD_TOPICS, "") {
+        list.count += held_topic_parse(row, arena, &list.items[list.count].topic);
+    }
     return list;
 }
 

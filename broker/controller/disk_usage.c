@@ -171,28 +171,18 @@ void disk_usage_collect_sizes(struct disk_usage *usage)
     }
 }
 
-struct completion {
-    const struct disk_usage *usage;
-    bool is_complete;
-};
-
-static bool check_reported(void *ctx, const struct image_broker *broker)
-{
-    struct completion *completion = ctx;
-    const struct usage_entry *entry = find_entry(completion->usage, broker->id, broker->epoch);
-    completion->is_complete &= broker->fenced || (entry != NULL && entry->cursor < 0);
-    return completion->is_complete;
-}
-
 bool disk_usage_take_sizes(struct disk_usage *usage, const struct image *image,
                            struct replica_sizes *out)
 {
-    struct completion completion = {usage, usage->is_collecting};
-    image_each_broker(image, check_reported, &completion);
-    if (completion.is_complete) {
+    bool is_complete = usage->is_collecting;
+    FOR_EACH_BROKER(broker, image) {
+        const struct usage_entry *entry = find_entry(usage, broker->id, broker->epoch);
+        is_complete &= broker->fenced || (entry != NULL && entry->cursor < 0);
+    }
+    if (is_complete) {
         *out = usage->collected;
         usage->collected = (struct replica_sizes){0};
         usage->is_collecting = false;
     }
-    return completion.is_complete;
+    return is_complete;
 }

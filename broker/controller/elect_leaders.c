@@ -183,22 +183,6 @@ static bool elect_candidate(void *ctx, const struct image_topic *topic,
     return true;
 }
 
-struct wait_search {
-    struct controller *controller;
-    struct arena *arena;
-    bool is_found;
-};
-
-static bool find_waiting(void *ctx, const struct image_topic *topic,
-                         const struct image_partition *partition)
-{
-    struct wait_search *search = ctx;
-    struct partition_change change =
-        partition_change_of(search->controller, topic, partition, search->arena, NULL);
-    search->is_found |= unclean_recovery_wait(&change) != UNCLEAN_WAIT_NONE;
-    return !search->is_found;
-}
-
 /* Returns true if an unclean election would be better informed later. The request may be too large
  * for one turn, so this checks the leaderless partitions instead of the requested ones. */
 static bool should_wait(struct controller *controller, struct api_call *call,
@@ -212,11 +196,16 @@ static bool should_wait(struct controller *controller, struct api_call *call,
         election->wait_until_ms =
             now_ms + (wait_ms < UNCLEAN_RETURN_WAIT_MS ? wait_ms : UNCLEAN_RETURN_WAIT_MS);
     }
-    struct wait_search search = {.controller = controller, .arena = call->arena};
     if (request->election_type == TYPE_UNCLEAN && now_ms < election->wait_until_ms) {
-        image_each_leaderless(controller->image, find_waiting, &search);
+        FOR_EACH_IN_SET(at, controller->image, IMAGE_LEADERLESS, NO_BROKER) {
+            struct partition_change change =
+                partition_change_of(controller, at.topic, at.partition, call->arena, NULL);
+            if (unclean_recovery_wait(&change) != UNCLEAN_WAIT_NONE) {
+                return true;
+            }
+        }
     }
-    return search.is_found;
+    return false;
 }
 
 void elect_leaders_handle(struct controller *controller, struct api_call *call,

@@ -157,27 +157,6 @@ void elr_after_election(const struct partition_change *change, struct image_part
     ASSERT(after->elr.count <= after->replicas.count);
 }
 
-struct override_removal {
-    struct controller *controller;
-    struct record_list *records;
-};
-
-static bool remove_broker_override(void *ctx, const struct image_configs *configs)
-{
-    struct override_removal *removal = ctx;
-    bool is_per_broker = configs->type == IMAGE_RESOURCE_BROKER && configs->name[0] != '\0';
-    if (is_per_broker && image_config_value(removal->controller->image, configs->type,
-                                            configs->name, min_isr_key) != NULL) {
-        add_config_record(removal->records, configs->type, wire_str(configs->name),
-                          wire_str(min_isr_key), WIRE_STR_NULL);
-        env_warn(removal->controller->env,
-                 "controller: removed the %s override of broker %s; eligible leader replicas "
-                 "require a cluster-wide value",
-                 min_isr_key, configs->name);
-    }
-    return true;
-}
-
 void elr_add_required_configs(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
@@ -191,8 +170,16 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
                  "require a cluster-wide value. It overrides each broker's configuration file",
                  min_isr_key, value);
     }
-    struct override_removal removal = {controller, records};
-    image_each_configs(image, remove_broker_override, &removal);
+    FOR_EACH_CONFIGS(configs, image, IMAGE_RESOURCE_BROKER) {
+        if (configs->name[0] != '\0' && image_configs_value(configs, min_isr_key) != NULL) {
+            add_config_record(records, configs->type, wire_str(configs->name),
+                              wire_str(min_isr_key), WIRE_STR_NULL);
+            env_warn(controller->env,
+                     "controller: removed the %s override of broker %s; eligible leader replicas "
+                     "require a cluster-wide value",
+                     min_isr_key, configs->name);
+        }
+    }
 }
 
 int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,

@@ -2,17 +2,6 @@
 
 #include "broker/metadata/stored_tables.h"
 
-static bool count_reserve_row(void *ctx, const struct stored_row *row)
-{
-    struct group_config_limit *self = ctx;
-    int64_t bytes = strtoll(row->value, NULL, 10) & INT32_MAX; /* The row may have any text. */
-    self->use.reserve_left -= bytes;
-    if (strcmp(row->key, self->principal) == 0) {
-        self->use.own = self->stored_bytes = bytes;
-    }
-    return true;
-}
-
 static bool needs_reserve(const struct group_config_limit *self)
 {
     return self->use.all > shared_limits[LIMIT_GROUP_CONFIGS].fixed_size;
@@ -29,7 +18,14 @@ int16_t group_config_limit_admit(struct group_config_limit *self,
         self->principal = strcmp(name, "User:ANONYMOUS") == 0 ? call->principal : name;
         self->use.all = (int64_t)image_group_config_bytes(image);
         self->use.reserve_left = limit.reserve;
-        stored_table_each(image, STORED_GROUP_CONFIG_RESERVE, "", count_reserve_row, self);
+        FOR_EACH_ROW(row, image, STORED_GROUP_CONFIG_RESERVE, "") {
+            /* The row may have any text. */
+            int64_t row_bytes = strtoll(row->value, NULL, 10) & INT32_MAX;
+            self->use.reserve_left -= row_bytes;
+            if (strcmp(row->key, self->principal) == 0) {
+                self->use.own = self->stored_bytes = row_bytes;
+            }
+        }
     }
     if (self->stored_bytes == 0 && stored_table_room(image, STORED_GROUP_CONFIG_RESERVE) == 0) {
         limit.allowance = 0;
@@ -48,19 +44,17 @@ int16_t group_config_limit_admit(struct group_config_limit *self,
     return 0;
 }
 
-/* A large request leaves the remaining rows to the next one. */
-static bool delete_reserve_row(void *ctx, const struct stored_row *row)
-{
-    struct record_list *records = ctx;
-    stored_table_put(records, STORED_GROUP_CONFIG_RESERVE, row->key, NULL);
-    return records->count < CONTROLLER_RECORDS_PER_CALL_MAX;
-}
-
 void group_config_limit_store(struct group_config_limit *self, const struct image *image,
                               struct record_list *records)
 {
     if (self->principal != NULL && !needs_reserve(self)) {
-        stored_table_each(image, STORED_GROUP_CONFIG_RESERVE, "", delete_reserve_row, records);
+        /* A large request leaves the remaining rows to the next one. */
+        FOR_EACH_ROW(row, image, STORED_GROUP_CONFIG_RESERVE, "") {
+            stored_table_put(records, STORED_GROUP_CONFIG_RESERVE, row->key, NULL);
+            if (records->count >= CONTROLLER_RECORDS_PER_CALL_MAX) {
+                break;
+            }
+        }
     } else if (self->use.own != self->stored_bytes) {
         char value[24];
         snprintf(value, sizeof value, "%lld", (long long)self->use.own);

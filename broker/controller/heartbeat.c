@@ -263,22 +263,17 @@ static struct session *session_start(struct controller *controller, int32_t brok
     return session;
 }
 
-static bool begin_session(void *ctx, const struct image_broker *broker)
-{
-    struct controller *controller = ctx;
-    struct session *session = session_start(controller, broker->id, broker->epoch);
-    if (broker->in_controlled_shutdown) {
-        session->controlled_shutdown_offset = image_offset(controller->image);
-    }
-    return true;
-}
-
 void sessions_begin(struct controller *controller)
 {
     ASSERT(controller->sessions == NULL);
     controller->session_timer.fire = expire_sessions;
     controller->follows_outage = false;
-    image_each_broker(controller->image, begin_session, controller);
+    FOR_EACH_BROKER(broker, controller->image) {
+        struct session *session = session_start(controller, broker->id, broker->epoch);
+        if (broker->in_controlled_shutdown) {
+            session->controlled_shutdown_offset = image_offset(controller->image);
+        }
+    }
 }
 
 void sessions_end(struct controller *controller)
@@ -293,12 +288,7 @@ void sessions_end(struct controller *controller)
     }
 }
 
-void broker_heartbeat_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct broker_heartbeat_response *response = call->response;
-    ASSERT(message != NULL);
-    response->error_code = error;
-}
+DEFINE_REJECT_CODE(broker_heartbeat)
 
 enum state { FENCED, UNFENCED, CONTROLLED_SHUTDOWN, SHUTDOWN_NOW };
 

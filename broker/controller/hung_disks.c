@@ -12,39 +12,15 @@
  * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain. */
 #include "broker/controller/broker_failover.h"
 
-struct isr_scan {
-    int32_t broker_id;
-    struct broker_heartbeat_response_led_partition *led;
-    size_t led_count;
-    size_t led_capacity;
-};
-
-static bool scan_partition(void *ctx, const struct image_topic *topic,
-                           const struct image_partition *partition)
-{
-    struct isr_scan *scan = ctx;
-    if (partition->leader == scan->broker_id) {
-        *MEM_PUSH(scan->led, scan->led_count, scan->led_capacity) =
-            (struct broker_heartbeat_response_led_partition){.topic_id = topic->id,
-                                                             .partition = partition->partition};
-    }
-    return true;
-}
-
-static bool note_isr_partition(void *ctx, UNUSED const struct image_topic *topic,
-                               UNUSED const struct image_partition *partition)
-{
-    *(bool *)ctx = true;
-    return false;
-}
-
 bool hung_disks_require_fencing(const struct controller *controller,
                                 const struct image_broker *broker,
                                 const struct broker_heartbeat_request *request)
 {
     bool is_in_an_isr = false;
     if (request->is_metadata_hung && !broker->fenced) {
-        image_each_isr_partition(controller->image, broker->id, note_isr_partition, &is_in_an_isr);
+        struct image_scan scan =
+            image_scan_begin(controller->image, IMAGE_IN_ISR, broker->id, (struct image_cursor){0});
+        is_in_an_isr = image_scan_next(&scan);
     }
     return request->is_metadata_hung && !is_in_an_isr;
 }
@@ -67,19 +43,23 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
     /* The broker's resignations are final, so they must follow from committed state. A heartbeat
      * without records does not wait for a commit, which the hung disk may prevent. */
     const struct image *image = records->count > 0 ? controller->image : controller->committed;
-    struct isr_scan scan = {.broker_id = session->broker_id};
+    LOCAL_BYTES(led);
     if (request->is_metadata_hung) {
         struct image *next =
             records->count > 0 ? controller_image_with(controller, records, 0) : NULL;
-        image_each_isr_partition(next != NULL ? next : image, scan.broker_id, scan_partition,
-                                 &scan);
+        FOR_EACH_IN_SET(at, next != NULL ? next : image, IMAGE_IN_ISR, session->broker_id) {
+            if (at.partition->leader == session->broker_id) {
+                struct broker_heartbeat_response_led_partition item = {
+                    .topic_id = at.topic->id, .partition = at.partition->partition};
+                bytes_append(&led, &item, sizeof item);
+            }
+        }
         image_free(next);
     }
     response->hang_handled_offset = image_offset(image);
-    if (scan.led_count > 0) {
-        response->led_partitions.count = (int32_t)scan.led_count;
-        response->led_partitions.items =
-            arena_dup(call->arena, scan.led, scan.led_count * sizeof *scan.led);
+    if (led.size > 0) {
+        response->led_partitions.count =
+            (int32_t)(led.size / sizeof *response->led_partitions.items);
+        response->led_partitions.items = arena_dup(call->arena, led.data, led.size);
     }
-    mem_free(scan.led);
 }

@@ -90,8 +90,3 @@ void leader_rebalance_start(struct controller *controller)
                         controller->config.leader_rebalance_interval_ms);
     }
 }
-
-void leader_rebalance_stop(struct controller *controller)
-{
-    env_timer_cancel(controller->env, &controller->balance_timer);
-}

@@ -1,10 +1,5 @@
 #include "broker/controller/mixed_cluster.h"
 
-struct search {
-    int16_t level;
-    int32_t found_id;
-};
-
 static bool supports(const struct image_feature_range *features, int32_t count, int16_t level)
 {
     int at = FIND_INDEX(i, count, strcmp(features[i].name, BARNABAS_FEATURE) == 0);
@@ -15,15 +10,6 @@ bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, in
 {
     const struct image_controller *controller = image_controller(image, id);
     return controller != NULL && !supports(controller->features, controller->feature_count, level);
-}
-
-static bool check_broker(void *ctx, const struct image_broker *broker)
-{
-    struct search *search = ctx;
-    if (!supports(broker->features, broker->feature_count, search->level)) {
-        search->found_id = broker->id;
-    }
-    return search->found_id < 0;
 }
 
 int32_t mixed_cluster_find_node(const struct image *image, const struct controller_writer *quorum,
@@ -39,7 +25,10 @@ int32_t mixed_cluster_find_node(const struct image *image, const struct controll
             return id;
         }
     }
-    struct search search = {level, -1};
-    image_each_broker(image, check_broker, &search);
-    return search.found_id;
+    FOR_EACH_BROKER(broker, image) {
+        if (!supports(broker->features, broker->feature_count, level)) {
+            return broker->id;
+        }
+    }
+    return -1;
 }

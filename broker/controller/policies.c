@@ -4,29 +4,21 @@
 
 enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64 };
 
-struct policy_scanner {
-    const struct image *image;
-    struct policy_rule *rule;
-    struct policy_scan *scan;
-    int64_t items_left;
-    const char *next;
-};
-
-static void preview_topic(struct policy_scanner *self, const struct image_topic *stored,
+static void preview_topic(const struct policy_rule *rule, const struct policy_scan *scan,
+                          int64_t *items_left, const struct image_topic *stored,
                           struct policy_topic *topic)
 {
     LOCAL_ARENA(scratch);
-    struct alter_policies_response_preview *preview = self->scan->preview;
-    struct arena *arena = self->scan->arena;
-    for (int32_t i = 0; self->rule->subject == POLICY_FACTOR && i < stored->partition_count; i++) {
+    struct alter_policies_response_preview *preview = scan->preview;
+    struct arena *arena = scan->arena;
+    for (int32_t i = 0; rule->subject == POLICY_FACTOR && i < stored->partition_count; i++) {
         const struct image_partition *partition = stored->partitions[i];
         if (partition != NULL) {
             policy_topic_add_factor(topic, partition->replicas.count - partition->removing.count);
         }
-        self->items_left -= i % SCANNED_PARTITIONS_PER_ITEM == 0;
+        *items_left -= i % SCANNED_PARTITIONS_PER_ITEM == 0;
     }
-    const char *value =
-        policy_rule_violation(self->rule, &(struct policy_topic){0}, topic, &scratch);
+    const char *value = policy_rule_violation(rule, &(struct policy_topic){0}, topic, &scratch);
     if (value != NULL && preview->violator_count++ < VIOLATORS_LISTED_MAX) {
         if (preview->violators.count == 0) {
             ITEMS_RESERVE(arena, preview->violators, VIOLATORS_LISTED_MAX);
@@ -37,53 +29,33 @@ static void preview_topic(struct policy_scanner *self, const struct image_topic 
     }
 }
 
-static bool scan_policy_topic(void *ctx, const struct image_topic *stored)
-{
-    struct policy_scanner *self = ctx;
-    if (!starts_with(stored->name, self->rule->prefix)) {
-        return false;
-    }
-    if (self->items_left-- <= 0) {
-        self->next = stored->name;
-        return false;
-    }
-    if (policy_topic_is_exempt(stored->name)) {
-        return true;
-    }
-    struct policy_topic topic = policy_topic_of(self->image, stored);
-    for (int32_t i = 0; topic.configs != NULL && i < topic.configs->count; i++) {
-        self->items_left -= image_slice_items(strlen(topic.configs->items[i].value)) - 1;
-    }
-    policy_amount amount = policy_rule_amount(self->rule, &topic);
-    self->rule->used += MAX(amount, 0);
-    if (self->scan->preview != NULL) {
-        preview_topic(self, stored, &topic);
-    }
-    return true;
-}
-
 bool policies_scan(const struct image *image, struct policy_rule *rule, struct policy_scan *scan,
                    int64_t *items_left)
 {
-    struct policy_scanner self = {image, rule, scan, *items_left, ""};
-    image_each_topic_from(image, scan->next[0] != '\0' ? scan->next : rule->prefix,
-                          scan_policy_topic, &self);
-    *items_left = self.items_left;
-    snprintf(scan->next, sizeof scan->next, "%s", self.next);
-    return self.next[0] == '\0';
-}
-
-/* A space sorts before all characters of topic names, so the rows are in the order of prefixes. */
-static bool add_stored_rule(void *ctx, const struct stored_row *row)
-{
-    struct policies *all = ctx;
-    char *name = arena_strdup(&all->arena, row->key);
-    const char *prefix = strsep(&name, " ");
-    if (name != NULL) {
-        all->items[all->count++] =
-            (struct policy_rule){prefix, name, .value = arena_strdup(&all->arena, row->value)};
+    const char *next = "";
+    FOR_EACH_TOPIC_FROM(stored, image, scan->next[0] != '\0' ? scan->next : rule->prefix) {
+        if (!starts_with(stored->name, rule->prefix)) {
+            break;
+        }
+        if ((*items_left)-- <= 0) {
+            next = stored->name;
+            break;
+        }
+        if (policy_topic_is_exempt(stored->name)) {
+            continue;
+        }
+        struct policy_topic topic = policy_topic_of(image, stored);
+        for (int32_t i = 0; topic.configs != NULL && i < topic.configs->count; i++) {
+            *items_left -= image_slice_items(strlen(topic.configs->items[i].value)) - 1;
+        }
+        policy_amount amount = policy_rule_amount(rule, &topic);
+        rule->used += MAX(amount, 0);
+        if (scan->preview != NULL) {
+            preview_topic(rule, scan, items_left, stored, &topic);
+        }
     }
-    return true;
+    snprintf(scan->next, sizeof scan->next, "%s", next);
+    return next[0] == '\0';
 }
 
 void policies_reset(struct controller *controller)
@@ -115,7 +87,16 @@ void policies_begin_request(struct controller *controller)
     if (all == NULL) {
         all = controller->policies = mem_zalloc(sizeof *all);
         ITEMS_RESERVE(&all->arena, *all, stored_table_count(controller->image, STORED_POLICIES));
-        stored_table_each(controller->image, STORED_POLICIES, "", add_stored_rule, all);
+        /* A space sorts before all characters of topic names, so the rows are in the order of
+         * prefixes. */
+        FOR_EACH_ROW(row, controller->image, STORED_POLICIES, "") {
+            char *name = arena_strdup(&all->arena, row->key);
+            const char *prefix = strsep(&name, " ");
+            if (name != NULL) {
+                all->items[all->count++] = (struct policy_rule){
+                    prefix, name, .value = arena_strdup(&all->arena, row->value)};
+            }
+        }
     }
     FOR_EACH_MUTABLE(rule, all->items, all->count) {
         rule->planned = rule->used;

@@ -3,12 +3,7 @@
 
 enum { PRODUCER_ID_BLOCK = 1000 };
 
-void allocate_producer_ids_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct allocate_producer_ids_response *response = call->response;
-    ASSERT(message != NULL);
-    response->error_code = error;
-}
+DEFINE_REJECT_CODE(allocate_producer_ids)
 
 void allocate_producer_ids_handle(struct controller *controller, struct api_call *call,
                                   struct record_list *records)

@@ -30,12 +30,6 @@ struct reassign_context {
     int32_t partition_index;
 };
 
-static int16_t reject_partition(struct reassign_context *context, int16_t error, const char *reason)
-{
-    ASSERT(error != 0);
-    return ERR_FAIL(&context->text, error, "%s", reason);
-}
-
 /* Lists every requested partition with `error` and `message`. */
 static void fill_response(struct api_call *call, int16_t error, const char *message)
 {
@@ -121,8 +115,8 @@ static int16_t cancel_reassignment(struct reassign_context *context,
                                    const struct image_partition *current)
 {
     if (!is_reassigning(current)) {
-        return reject_partition(context, KAFKA_NO_REASSIGNMENT_IN_PROGRESS,
-                                "no reassignment of the partition is in progress");
+        return ERR_FAIL(&context->text, KAFKA_NO_REASSIGNMENT_IN_PROGRESS,
+                        "no reassignment of the partition is in progress");
     }
     struct partition_change change =
         partition_change_of(context->controller, context->topic, current, context->call->arena,
@@ -130,8 +124,8 @@ static int16_t cancel_reassignment(struct reassign_context *context,
     bool unclean = unclean_allowed(context->controller, context->topic);
     bool clean = reassign_revert(&change);
     if (change.replicas.count == 0 || (!clean && !unclean)) {
-        return reject_partition(
-            context, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+        return ERR_FAIL(
+            &context->text, KAFKA_INVALID_REPLICA_ASSIGNMENT,
             "cannot cancel the reassignment: none of the original replicas is in the ISR, "
             "and the topic does not allow unclean leader election");
     }
@@ -153,18 +147,18 @@ static int16_t alter_reassignment(struct reassign_context *context, const reques
     int32_t id = requested->partition_index;
     context->topic = topic_lookup(context->controller->image, topic->name);
     if (context->topic == NULL) {
-        return reject_partition(context, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                "the topic does not exist");
+        return ERR_FAIL(&context->text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                        "the topic does not exist");
     }
     const struct image_partition *current =
         id >= 0 && id < context->topic->partition_count ? context->topic->partitions[id] : NULL;
     if (current == NULL) {
-        return reject_partition(context, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                "the partition does not exist");
+        return ERR_FAIL(&context->text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                        "the partition does not exist");
     }
     if (!name_set_add_partition(&context->seen, &context->topic->id, id)) {
-        return reject_partition(context, KAFKA_INVALID_REQUEST,
-                                "the request contains this partition more than once");
+        return ERR_FAIL(&context->text, KAFKA_INVALID_REQUEST,
+                        "the request contains this partition more than once");
     }
     if (requested->replicas.count < 0) {
         return cancel_reassignment(context, current);
@@ -220,13 +214,7 @@ void alter_partition_reassignments_handle(struct controller *controller, struct 
     }
 }
 
-void list_partition_reassignments_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct list_partition_reassignments_response *response = call->response;
-    ASSERT(error != 0);
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(list_partition_reassignments)
 
 typedef struct list_partition_reassignments_response_topic listed_topic;
 typedef struct list_partition_reassignments_response_partition listed_partition;
@@ -270,10 +258,9 @@ static void list_topic(struct listing *listing, const char *name)
                                        : arena_dup(listing->call->arena, (from).ids,               \
                                                    (size_t)(from).count * sizeof *(from).ids))
 
-static bool list_partition(void *ctx, const struct image_topic *topic,
+static void list_partition(struct listing *listing, const struct image_topic *topic,
                            const struct image_partition *partition)
 {
-    struct listing *listing = ctx;
     if (listing->count == 0 ||
         !wire_str_is(listing->topics[listing->count - 1].name, topic->name)) {
         list_topic(listing, topic->name);
@@ -287,7 +274,6 @@ static bool list_partition(void *ctx, const struct image_topic *topic,
     COPY_IDS(out->replicas, partition->replicas);
     COPY_IDS(out->adding_replicas, partition->adding);
     COPY_IDS(out->removing_replicas, partition->removing);
-    return true;
 }
 
 static void list_requested(struct controller *controller, struct listing *listing)
@@ -323,7 +309,9 @@ void list_partition_reassignments_handle(struct controller *controller, struct a
     ASSERT(records->count == 0);
     listing->call = call;
     if (request->topics.count < 0) {
-        image_each_reassigning(controller->image, list_partition, listing);
+        FOR_EACH_IN_SET(at, controller->image, IMAGE_REASSIGNING, NO_BROKER) {
+            list_partition(listing, at.topic, at.partition);
+        }
     } else {
         list_requested(controller, listing);
     }

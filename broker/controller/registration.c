@@ -5,26 +5,7 @@
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
 
-void broker_registration_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct broker_registration_response *response = call->response;
-    ASSERT(message != NULL);
-    response->error_code = error;
-}
-
-struct check {
-    struct controller *controller;
-    const struct broker_registration_request *request;
-    int16_t error;
-    struct err_text text;
-    struct name_set directories; /* The ids of the log directories in the request. */
-};
-
-static void fail(struct check *check, int16_t error, const char *reason)
-{
-    check->error = error;
-    err_set(&check->text, "%s", reason);
-}
+DEFINE_REJECT_CODE(broker_registration)
 
 static bool supports(const struct broker_registration_request *request,
                      const struct image_feature *feature)
@@ -35,65 +16,42 @@ static bool supports(const struct broker_registration_request *request,
            feature->level <= range->max_supported_version;
 }
 
-static bool check_feature(void *ctx, const struct image_feature *feature)
-{
-    struct check *check = ctx;
-    if (!supports(check->request, feature)) {
-        check->error = KAFKA_UNSUPPORTED_VERSION;
-        err_set(&check->text,
-                "the broker does not support %s level %d, which the cluster has finalized",
-                feature->name, feature->level);
-    }
-    return check->error == 0;
-}
-
-static bool check_owner(void *ctx, const struct image_broker *broker)
-{
-    struct check *check = ctx;
-    if (broker->id == check->request->broker_id) {
-        return true;
-    }
-    for (int32_t i = 0; i < broker->log_dir_count && check->error == 0; i++) {
-        if (name_set_has(&check->directories, &broker->log_dirs[i], sizeof(struct uuid))) {
-            check->error = KAFKA_INVALID_REGISTRATION;
-            err_set(&check->text,
-                    "broker %" PRId32 " has already registered one of the same log directory ids",
-                    broker->id);
-        }
-    }
-    return check->error == 0;
-}
-
 /* Kafka reserves the first 100 directory ids. */
 static bool is_reserved(const struct uuid *id)
 {
     return ARRAY_ALL(byte, id->bytes, 15, *byte == 0) && id->bytes[15] < 100;
 }
 
-static void check_directories(struct check *check)
+/* Collects the request's directory ids in `directories`. */
+static bool check_directories(const struct image *image,
+                              const struct broker_registration_request *request,
+                              struct name_set *directories, struct err_text *text)
 {
-    const struct broker_registration_request *request = check->request;
     if (request->log_dirs.count <= 0) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no log directories");
-        return;
+        return ERR_FAIL(text, false, "the registration lists no log directories");
     }
     if (request->log_dirs.count > CONTROLLER_LOG_DIRS_MAX) {
-        fail(check, KAFKA_INVALID_REGISTRATION,
-             "the registration lists more than 1000 log directories");
-        return;
+        return ERR_FAIL(text, false, "the registration lists more than 1000 log directories");
     }
     for (int32_t i = 0; i < request->log_dirs.count; i++) {
         if (is_reserved(&request->log_dirs.items[i])) {
-            fail(check, KAFKA_INVALID_REGISTRATION,
-                 "the registration lists a reserved log directory id");
-            return;
+            return ERR_FAIL(text, false, "the registration lists a reserved log directory id");
         }
-        if (!name_set_add(&check->directories, &request->log_dirs.items[i], sizeof(struct uuid))) {
-            fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists a log directory twice");
-            return;
+        if (!name_set_add(directories, &request->log_dirs.items[i], sizeof(struct uuid))) {
+            return ERR_FAIL(text, false, "the registration lists a log directory twice");
         }
     }
-    image_each_broker(check->controller->image, check_owner, check);
+    FOR_EACH_BROKER(broker, image) {
+        if (broker->id != request->broker_id &&
+            ARRAY_ANY(dir, broker->log_dirs, broker->log_dir_count,
+                      name_set_has(directories, dir, sizeof *dir))) {
+            return ERR_FAIL(text, false,
+                            "broker %" PRId32
+                            " has already registered one of the same log directory ids",
+                            broker->id);
+        }
+    }
+    return true;
 }
 
 static bool listens_at(const struct broker_registration_request *request,
@@ -127,42 +85,61 @@ static bool replaces_same_process(const struct broker_registration_request *requ
  * - The new broker has the old one's listeners and log directory, and the old heartbeat connection
  *   has closed. The connection is checked so that a delayed registration from a dead process cannot
  *   replace a live one. */
-static bool old_incarnation_is_live(struct check *check, const struct image_broker *existing)
+static bool old_incarnation_is_live(struct controller *controller,
+                                    const struct broker_registration_request *request,
+                                    const struct image_broker *existing)
 {
-    const struct uuid *own_id = &check->controller->config.incarnation_id;
-    return existing != NULL && !uuid_equal(&check->request->incarnation_id, own_id) &&
-           session_is_valid(check->controller, existing) &&
-           !uuid_equal(&existing->incarnation_id, &check->request->incarnation_id) &&
-           (session_is_connected(check->controller, existing) ||
-            !replaces_same_process(check->request, existing));
+    const struct uuid *own_id = &controller->config.incarnation_id;
+    return existing != NULL && !uuid_equal(&request->incarnation_id, own_id) &&
+           session_is_valid(controller, existing) &&
+           !uuid_equal(&existing->incarnation_id, &request->incarnation_id) &&
+           (session_is_connected(controller, existing) ||
+            !replaces_same_process(request, existing));
 }
 
-static void check_registration(struct check *check, const struct image_broker *existing)
+static int16_t check_registration(struct controller *controller,
+                                  const struct broker_registration_request *request,
+                                  const struct image_broker *existing, struct err_text *text)
 {
-    const struct broker_registration_request *request = check->request;
-    if (!wire_str_is(request->cluster_id, check->controller->config.cluster_id)) {
-        fail(check, KAFKA_INCONSISTENT_CLUSTER_ID,
-             "the broker's cluster id does not match this cluster");
-    } else if (request->broker_id < 0) {
-        fail(check, KAFKA_INVALID_REQUEST, "the broker id is negative");
-    } else if (request->is_migrating_zk_broker) {
-        fail(check, KAFKA_BROKER_ID_NOT_REGISTERED, "migration from ZooKeeper is not supported");
-    } else if (old_incarnation_is_live(check, existing)) {
-        fail(check, KAFKA_DUPLICATE_BROKER_REGISTRATION,
-             "another broker with this id still has a valid session; check that node.id is unique");
-    } else if (request->listeners.count <= 0) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no listeners");
-    } else if (!ARRAY_ANY(feature, request->features.items, request->features.count,
-                          wire_str_is(feature->name, "metadata.version"))) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no metadata.version");
+    if (!wire_str_is(request->cluster_id, controller->config.cluster_id)) {
+        return ERR_FAIL(text, KAFKA_INCONSISTENT_CLUSTER_ID,
+                        "the broker's cluster id does not match this cluster");
     }
-    if (check->error == 0) {
-        check_directories(check);
-        name_set_free(&check->directories);
+    if (request->broker_id < 0) {
+        return ERR_FAIL(text, KAFKA_INVALID_REQUEST, "the broker id is negative");
     }
-    if (check->error == 0) {
-        image_each_feature(check->controller->image, check_feature, check);
+    if (request->is_migrating_zk_broker) {
+        return ERR_FAIL(text, KAFKA_BROKER_ID_NOT_REGISTERED,
+                        "migration from ZooKeeper is not supported");
     }
+    if (old_incarnation_is_live(controller, request, existing)) {
+        return ERR_FAIL(
+            text, KAFKA_DUPLICATE_BROKER_REGISTRATION,
+            "another broker with this id still has a valid session; check that node.id is unique");
+    }
+    if (request->listeners.count <= 0) {
+        return ERR_FAIL(text, KAFKA_INVALID_REGISTRATION, "the registration lists no listeners");
+    }
+    if (!ARRAY_ANY(feature, request->features.items, request->features.count,
+                   wire_str_is(feature->name, "metadata.version"))) {
+        return ERR_FAIL(text, KAFKA_INVALID_REGISTRATION,
+                        "the registration lists no metadata.version");
+    }
+    struct name_set directories = {0};
+    bool are_valid = check_directories(controller->image, request, &directories, text);
+    name_set_free(&directories);
+    if (!are_valid) {
+        return KAFKA_INVALID_REGISTRATION;
+    }
+    FOR_EACH_FEATURE(feature, controller->image) {
+        if (!supports(request, feature)) {
+            return ERR_FAIL(
+                text, KAFKA_UNSUPPORTED_VERSION,
+                "the broker does not support %s level %d, which the cluster has finalized",
+                feature->name, feature->level);
+        }
+    }
+    return KAFKA_NONE;
 }
 
 /* The messages of brokers and controllers have the same fields, but in distinct types. */
@@ -210,18 +187,17 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     const struct broker_registration_request *request = call->request;
     struct broker_registration_response *response = call->response;
     const struct image_broker *existing = image_broker(controller->image, request->broker_id);
-    struct check check = {.controller = controller, .request = request};
-    check_registration(&check, existing);
-    if (check.error != 0) {
-        response->error_code = check.error;
+    struct err_text text;
+    int16_t error = check_registration(controller, request, existing, &text);
+    if (error != 0) {
+        response->error_code = error;
         /* The epoch tells a duplicate not to wait for the session to expire. It would otherwise
          * take over the id at the broker's next restart. Kafka's brokers ignore the field here. */
-        bool is_duplicate = check.error == KAFKA_DUPLICATE_BROKER_REGISTRATION &&
-                            existing != NULL &&
+        bool is_duplicate = error == KAFKA_DUPLICATE_BROKER_REGISTRATION && existing != NULL &&
                             session_outlives(controller, existing, &request->incarnation_id);
         response->broker_epoch = is_duplicate ? existing->epoch : -1;
         env_warn(controller->env, "controller: rejected the registration of broker %" PRId32 ": %s",
-                 request->broker_id, check.text.text);
+                 request->broker_id, text.text);
         return;
     }
     ASSERT(request->broker_id >= 0 && request->log_dirs.count > 0);

@@ -12,6 +12,15 @@
 
 enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };
 
+/* The numbers of leaders and replicas that this controller has placed on a broker since it became
+ * active. */
+struct broker_load {
+    int32_t broker_id;
+    int64_t leader_count;
+    int64_t replica_count;
+    UT_hash_handle hh;
+};
+
 struct candidate {
     int32_t id;
     int32_t rack; /* a numeric rack id: the index of the first candidate broker in the same rack */
@@ -73,16 +82,8 @@ void placement_reset(struct controller *controller)
     }
 }
 
-static bool count_usable(void *ctx, const struct image_broker *broker)
+static void add_candidate(struct placer *placer, const struct image_broker *broker)
 {
-    struct placer *placer = ctx;
-    placer->count += !cordons_exclude_broker(placer->controller->image, broker);
-    return true;
-}
-
-static bool add_candidate(void *ctx, const struct image_broker *broker)
-{
-    struct placer *placer = ctx;
     struct broker_load *load = find_load(placer->controller, broker->id);
     bool usable = !cordons_exclude_broker(placer->controller->image, broker);
     bool active = usable && !broker->fenced && !broker->in_controlled_shutdown;
@@ -92,7 +93,7 @@ static bool add_candidate(void *ctx, const struct image_broker *broker)
         load = add_load(placer->controller, broker->id);
     }
     if (!usable) {
-        return true;
+        return;
     }
     int32_t index = placer->count++;
     int32_t rack = 0;
@@ -103,7 +104,6 @@ static bool add_candidate(void *ctx, const struct image_broker *broker)
     placer->candidates[index] = (struct candidate){
         .id = broker->id, .rack = rack, .active = active, .load = active ? load : NULL};
     placer->active_count += active;
-    return true;
 }
 
 static struct candidate *find_candidate(const struct placer *placer, int32_t id)
@@ -277,9 +277,10 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
                       struct new_replicas *out, struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
-    struct placer counted = {.controller = controller};
-    image_each_broker(controller->image, count_usable, &counted);
-    int32_t usable = counted.count;
+    int32_t usable = 0;
+    FOR_EACH_BROKER(broker, controller->image) {
+        usable += !cordons_exclude_broker(controller->image, broker);
+    }
     if (replication_factor > usable) {
         return ERR_FAIL(
             text, false,
@@ -292,7 +293,9 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     placer.candidates = arena_array(arena, (size_t)usable, sizeof *placer.candidates);
     placer.racks = arena_array(arena, (size_t)usable, sizeof *placer.racks);
     placer.in_rack = arena_array(arena, (size_t)usable, sizeof *placer.in_rack);
-    image_each_broker(controller->image, add_candidate, &placer);
+    FOR_EACH_BROKER(broker, controller->image) {
+        add_candidate(&placer, broker);
+    }
     if (placer.active_count == 0) {
         return ERR_FAIL(text, false, "every broker is fenced or in controlled shutdown");
     }

@@ -26,30 +26,28 @@ static void put_restore(struct record_list *records, const restored_topic *row, 
                      restores_format_topic(*row, arena));
 }
 
-static bool prune_restore(void *ctx, const struct stored_row *row)
-{
-    struct restore_update *update = ctx;
-    const struct image *image = update->controller->image;
-    struct uuid id = {0};
-    if (uuid_parse(row->key, &id) &&
-        (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id))) {
-        return true;
-    }
-    int32_t count = FIND_INDEX(
-        i, INT32_MAX,
-        stored_table_get(image, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text) == NULL);
-    while (count-- > 0) { /* In this order, the next controller finds the rest after a failover. */
-        stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
-                         owned_move_key(&id, count).text, NULL);
-    }
-    stored_table_put(update->records, STORED_RESTORES, row->key, NULL);
-    return update->records->count < PRUNED_ROWS_MAX;
-}
-
 void restores_prune(struct controller *controller, struct record_list *records)
 {
-    stored_table_each(controller->image, STORED_RESTORES, "", prune_restore,
-                      &(struct restore_update){controller, .records = records});
+    const struct image *image = controller->image;
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        struct uuid id = {0};
+        if (uuid_parse(row->key, &id) &&
+            (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id))) {
+            continue;
+        }
+        int32_t count = FIND_INDEX(i, INT32_MAX,
+                                   stored_table_get(image, STORED_RESTORED_PARTITIONS,
+                                                    owned_move_key(&id, i).text) == NULL);
+        /* In this order, the next controller finds the rest after a failover. */
+        while (count-- > 0) {
+            stored_table_put(records, STORED_RESTORED_PARTITIONS, owned_move_key(&id, count).text,
+                             NULL);
+        }
+        stored_table_put(records, STORED_RESTORES, row->key, NULL);
+        if (records->count >= PRUNED_ROWS_MAX) {
+            break;
+        }
+    }
 }
 
 static void raise_producer_ids(const struct restore_update *update, int64_t next_id)

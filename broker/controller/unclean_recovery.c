@@ -63,20 +63,12 @@ void unclean_recovery_drop_positions(struct session *session, const struct image
     session->positions_offset = -1;
 }
 
-struct position_request {
-    struct session *session;
-    struct broker_heartbeat_response_wanted_position *items;
-    size_t count;
-    size_t capacity;
-};
-
-static bool ask_if_unreported(void *ctx, const struct image_topic *topic,
+/* Returns true if the broker is to be asked for its position, and notes when it first was. */
+static bool ask_if_unreported(struct session *session, const struct image_topic *topic,
                               const struct image_partition *partition)
 {
-    struct position_request *wanted = ctx;
-    struct session *session = wanted->session;
     if (partition->replicas.count == 1 || !ids_contain(partition->replicas, session->broker_id)) {
-        return true;
+        return false;
     }
     struct replica_position *position =
         find_position(session, &topic->id, partition->partition, partition->leader_epoch);
@@ -87,15 +79,8 @@ static bool ask_if_unreported(void *ctx, const struct image_topic *topic,
         position->asked_ms = session->evidence.last_heartbeat_ms;
         HASH_ADD(hh, session->positions, key, sizeof position->key, position);
     }
-    if (!position->is_reported &&
-        session->evidence.last_heartbeat_ms - position->asked_ms < REPORT_WAIT_MS) {
-        *MEM_PUSH(wanted->items, wanted->count, wanted->capacity) =
-            (struct broker_heartbeat_response_wanted_position){.topic_id = topic->id,
-                                                               .partition = partition->partition,
-                                                               .leader_epoch =
-                                                                   partition->leader_epoch};
-    }
-    return wanted->count < POSITIONS_PER_HEARTBEAT_MAX;
+    return !position->is_reported &&
+           session->evidence.last_heartbeat_ms - position->asked_ms < REPORT_WAIT_MS;
 }
 
 void unclean_recovery_on_heartbeat(struct controller *controller, struct session *session,
@@ -118,16 +103,26 @@ void unclean_recovery_on_heartbeat(struct controller *controller, struct session
             election_retry_now(controller);
         }
     }
-    struct position_request wanted = {.session = session};
-    image_each_leaderless(controller->image, ask_if_unreported, &wanted);
-    if (wanted.count == 0) {
+    AUTO_FREE struct broker_heartbeat_response_wanted_position *wanted = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    FOR_EACH_IN_SET(at, controller->image, IMAGE_LEADERLESS, NO_BROKER) {
+        if (ask_if_unreported(session, at.topic, at.partition)) {
+            *MEM_PUSH(wanted, count, capacity) = (struct broker_heartbeat_response_wanted_position){
+                .topic_id = at.topic->id,
+                .partition = at.partition->partition,
+                .leader_epoch = at.partition->leader_epoch};
+        }
+        if (count == POSITIONS_PER_HEARTBEAT_MAX) {
+            break;
+        }
+    }
+    if (count == 0) {
         session->positions_offset = image_offset(controller->image);
         return;
     }
-    response->wanted_positions.count = (int32_t)wanted.count;
-    response->wanted_positions.items =
-        arena_dup(call->arena, wanted.items, wanted.count * sizeof *wanted.items);
-    mem_free(wanted.items);
+    response->wanted_positions.count = (int32_t)count;
+    response->wanted_positions.items = arena_dup(call->arena, wanted, count * sizeof *wanted);
 }
 
 static const struct replica_position *position_of(const struct partition_change *change, int32_t id)

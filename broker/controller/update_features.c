@@ -24,13 +24,7 @@ struct update {
     int16_t error;
 };
 
-void update_features_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct update_features_response *response = call->response;
-    ASSERT(error != 0);
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(update_features)
 
 static void reject_update(struct update *update, int16_t error, const char *reason)
 {
@@ -54,47 +48,36 @@ static bool supports(const struct update *update, const struct image_feature_ran
                    : update->level == 0;
 }
 
-static bool check_node(struct update *update, const char *role, int32_t id,
-                       const struct image_feature_range *ranges, int32_t count)
-{
-    if (!supports(update, ranges, count)) {
-        char reason[64];
-        snprintf(reason, sizeof reason, "%s %" PRId32 " does not support this feature level", role,
-                 id);
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
-    }
-    return update->error == 0;
-}
-
-static bool check_broker(void *ctx, const struct image_broker *broker)
-{
-    return check_node(ctx, "broker", broker->id, broker->features, broker->feature_count);
-}
-
-static bool check_controller(void *ctx, const struct image_controller *controller)
-{
-    return check_node(ctx, "controller", controller->id, controller->features,
-                      controller->feature_count);
-}
-
-/* Rejects the update if a voter has never registered. Its supported levels are unknown, and it
- * could become the active controller. */
-static void check_voters(struct update *update)
+/* Returns the reason why a node cannot accept the level, or NULL. */
+static const char *check_nodes(const struct update *update)
 {
     const struct controller *controller = update->controller;
     const struct controller_writer *writer = &controller->writer;
+    struct arena *arena = update->call->arena;
+    FOR_EACH_BROKER(node, controller->image) {
+        if (!supports(update, node->features, node->feature_count)) {
+            return arena_printf(arena, "broker %d does not support this feature level", node->id);
+        }
+    }
+    FOR_EACH_CONTROLLER(node, controller->image) {
+        if (!supports(update, node->features, node->feature_count)) {
+            return arena_printf(arena, "controller %d does not support this feature level",
+                                node->id);
+        }
+    }
+    /* Rejects the update if a voter has never registered. Its supported levels are unknown, and it
+     * could become the active controller. */
     int32_t id = writer->voter_at == NULL ? -1 : writer->voter_at(writer->ctx, 0);
-    for (int32_t i = 1; id >= 0 && update->error == 0; i++) {
+    for (int32_t i = 1; id >= 0; i++) {
         if (id != controller->config.node_id && image_controller(controller->image, id) == NULL) {
-            char reason[96];
-            snprintf(reason, sizeof reason,
-                     "controller %" PRId32
-                     " has never registered, so its supported feature levels are unknown",
-                     id);
-            reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
+            return arena_printf(
+                arena,
+                "controller %d has never registered, so its supported feature levels are unknown",
+                id);
         }
         id = writer->voter_at(writer->ctx, i);
     }
+    return NULL;
 }
 
 /* Returns true if a metadata.version in (below, up_to] changed a record format (Kafka's
@@ -105,25 +88,6 @@ static bool records_changed(int16_t below, int16_t up_to)
                                      METADATA_VERSION_4_3_IV0, METADATA_VERSION_4_4_IV1,
                                      METADATA_VERSION_4_4_IV2};
     return ARRAY_ANY(level, levels, ARRAY_LENGTH(levels), below < *level && *level <= up_to);
-}
-
-static void check_direction(struct update *update, int16_t current)
-{
-    bool metadata = strcmp(update->name, "metadata.version") == 0;
-    if (update->level < current && update->type == UPGRADE) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "the requested feature level is lower than the current one; request a "
-                      "downgrade instead");
-    } else if (update->level > current && update->type != UPGRADE) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "the requested feature level is higher than the current one; request an "
-                      "upgrade instead");
-    } else if (metadata && update->level < current && records_changed(update->level, current)) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      update->type == UNSAFE_DOWNGRADE
-                          ? "an unsafe downgrade of the metadata is not supported"
-                          : "the downgrade might lose metadata stored in newer record formats");
-    }
 }
 
 /* Returns the metadata.version that will be in effect after the whole request is applied. */
@@ -137,16 +101,6 @@ static int16_t metadata_version_after(const struct update *update)
         }
     }
     return level;
-}
-
-static void check_dependencies(struct update *update, const struct controller_feature *feature)
-{
-    if (update->level > 0 && metadata_version_after(update) < feature->min_metadata_version) {
-        char reason[64];
-        snprintf(reason, sizeof reason, "this feature level requires metadata.version %d or later",
-                 feature->min_metadata_version);
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
-    }
 }
 
 static bool is_kraft_version(const struct update *update)
@@ -178,48 +132,63 @@ static void upgrade_quorum(struct update *update, bool validate_only)
     }
 }
 
+/* Returns the reason why the update is invalid, or NULL. */
+static const char *check_update(const struct update *update, int16_t current)
+{
+    const struct controller_feature *feature = feature_of(update);
+    if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
+        return "unknown upgrade type";
+    }
+    if (update->level < 0) {
+        return "the feature level must not be negative";
+    }
+    if (feature == NULL && current == 0) {
+        return "there is no such feature; check its spelling";
+    }
+    if (feature == NULL && update->level > 0) {
+        return "this version of Barnabas does not support the feature; select supported features "
+               "with --feature";
+    }
+    if (feature != NULL && (update->level < feature->min || update->level > feature->max)) {
+        return "this version of Barnabas does not support this feature level";
+    }
+    bool metadata = strcmp(update->name, "metadata.version") == 0;
+    if (update->level < current && update->type == UPGRADE) {
+        return "the requested feature level is lower than the current one; request a "
+               "downgrade instead";
+    }
+    if (update->level > current && update->type != UPGRADE) {
+        return "the requested feature level is higher than the current one; request an "
+               "upgrade instead";
+    }
+    if (metadata && update->level < current && records_changed(update->level, current)) {
+        return update->type == UNSAFE_DOWNGRADE
+                   ? "an unsafe downgrade of the metadata is not supported"
+                   : "the downgrade might lose metadata stored in newer record formats";
+    }
+    if (feature != NULL && update->level > 0 &&
+        metadata_version_after(update) < feature->min_metadata_version) {
+        return arena_printf(update->call->arena,
+                            "this feature level requires metadata.version %d or later",
+                            feature->min_metadata_version);
+    }
+    return check_nodes(update);
+}
+
 static void update_one(struct update *update)
 {
-    const struct image *image = update->controller->image;
-    const struct controller_feature *feature = feature_of(update);
     int16_t current = current_level(update);
-    if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, "unknown upgrade type");
-    } else if (update->level < 0) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "the feature level must not be negative");
-    } else if (feature == NULL && current == 0) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "there is no such feature; check its spelling");
-    } else if (feature == NULL && update->level > 0) {
-        reject_update(
-            update, KAFKA_INVALID_UPDATE_VERSION,
-            "this version of Barnabas does not support the feature; select supported features with "
-            "--feature");
-    } else if (feature != NULL && (update->level < feature->min || update->level > feature->max)) {
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
-                      "this version of Barnabas does not support this feature level");
-    } else {
-        check_direction(update, current);
-    }
-    if (update->error == 0 && feature != NULL) {
-        check_dependencies(update, feature);
-    }
-    if (update->error == 0) {
-        image_each_broker(image, check_broker, update);
-    }
-    if (update->error == 0) {
-        image_each_controller(image, check_controller, update);
-    }
-    if (update->error == 0) {
-        check_voters(update);
+    const char *reason = check_update(update, current);
+    if (reason != NULL) {
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
+        return;
     }
     const struct update_features_request *request = update->call->request;
     bool elr = strcmp(update->name, "eligible.leader.replicas.version") == 0;
-    if (update->error == 0 && elr && update->level > 0 && !request->validate_only) {
+    if (elr && update->level > 0 && !request->validate_only) {
         elr_add_required_configs(update->controller, update->records);
     }
-    if (update->error != 0 || update->level == current) {
+    if (update->level == current) {
         return;
     }
     if (is_kraft_version(update)) {

@@ -94,8 +94,5 @@ enum err apply_producer_ids(struct apply_ctx *ctx, const void *msg)
         return ERR_INVALID;
     }
     ctx->image->next_producer_id = record->next_producer_id;
-    if (ctx->delta != NULL) {
-        ctx->delta->producer_ids = true;
-    }
     return ERR_NONE;
 }

@@ -186,7 +186,6 @@ enum err apply_register_controller(struct apply_ctx *ctx, const void *msg)
     node->pub.incarnation_id = record->incarnation_id;
     READ_ENDPOINTS_AND_FEATURES(arena, &node->pub, record);
     pmap_put(&ctx->image->controllers, KEY_ID(node->pub.id), &node->value);
-    delta_controller(ctx->delta, node->pub.id);
     return ERR_NONE;
 }
 
@@ -197,6 +196,5 @@ enum err apply_unregister_controller(struct apply_ctx *ctx, const void *msg)
     if (!pmap_remove(&ctx->image->controllers, KEY_ID(id))) {
         return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "controller %d is not registered", id);
     }
-    delta_controller(ctx->delta, id);
     return ERR_NONE;
 }

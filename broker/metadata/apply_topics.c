@@ -248,19 +248,6 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
     return ERR_NONE;
 }
 
-struct id_list {
-    struct uuid *ids;
-    size_t count;
-    size_t capacity;
-};
-
-static bool collect_id(void *ctx, const struct image_topic *topic)
-{
-    struct id_list *list = ctx;
-    *MEM_PUSH(list->ids, list->count, list->capacity) = topic->id;
-    return true;
-}
-
 /* ClearElrRecord (KIP-966) applies to one topic, or to all topics if its topic name is empty. */
 enum err apply_clear_elr(struct apply_ctx *ctx, const void *msg)
 {
@@ -274,12 +261,13 @@ enum err apply_clear_elr(struct apply_ctx *ctx, const void *msg)
         }
         return clear_elr(ctx, topic);
     }
-    struct id_list list = {0};
-    image_each_topic(ctx->image, collect_id, &list);
-    enum err error = ERR_NONE;
-    for (size_t i = 0; i < list.count && error == ERR_NONE; i++) {
-        error = clear_elr(ctx, image_topic_by_id(ctx->image, &list.ids[i]));
+    AUTO_FREE struct uuid *ids = mem_array(image_topic_count(ctx->image) + 1, sizeof *ids);
+    size_t count = 0;
+    FOR_EACH_TOPIC(topic, ctx->image) {
+        ids[count++] = topic->id;
     }
-    mem_free(list.ids);
-    return error;
+    FOR_EACH(id, ids, count) {
+        RETURN_IF_ERROR(clear_elr(ctx, image_topic_by_id(ctx->image, id)));
+    }
+    return ERR_NONE;
 }

@@ -253,7 +253,7 @@ void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value)
     bool added = false;
     map->root = insert(map->root, key, value, &added);
     map->count += added;
-    ASSERT(map->root->refs == 1 && map->root->height < 64);
+    ASSERT(map->root->refs == 1 && map->root->height < PMAP_HEIGHT_MAX);
 }
 
 struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key)
@@ -280,22 +280,28 @@ bool pmap_remove(struct pmap *map, struct pmap_key key)
     return true;
 }
 
-static bool visit_subtree(const struct pmap_node *node, struct pmap_key from,
-                          bool (*each)(void *ctx, struct pmap_value *value), void *ctx)
+struct pmap_iterator pmap_iterate(const struct pmap *map, struct pmap_key from)
 {
-    if (node == NULL) {
-        return true;
-    }
-    if (key_compare(from, node) <= 0) {
-        if (!visit_subtree(node->left, from, each, ctx) || !each(ctx, node->value)) {
-            return false;
+    struct pmap_iterator iterator = {0};
+    for (const struct pmap_node *node = map->root; node != NULL;) {
+        if (key_compare(from, node) <= 0) {
+            iterator.pending[iterator.count++] = node;
+            node = node->left;
+        } else {
+            node = node->right;
         }
     }
-    return visit_subtree(node->right, from, each, ctx);
+    return iterator;
 }
 
-void pmap_each(const struct pmap *map, struct pmap_key from,
-               bool (*each)(void *ctx, struct pmap_value *value), void *ctx)
+struct pmap_value *pmap_next(struct pmap_iterator *iterator)
 {
-    visit_subtree(map->root, from, each, ctx);
+    if (iterator->count == 0) {
+        return NULL;
+    }
+    const struct pmap_node *next = iterator->pending[--iterator->count];
+    for (const struct pmap_node *node = next->right; node != NULL; node = node->left) {
+        iterator->pending[iterator->count++] = node;
+    }
+    return next->value;
 }

@@ -49,7 +49,12 @@ void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value);
  * until the next call on this map. */
 struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key);
 bool pmap_remove(struct pmap *map, struct pmap_key key);
-/* Visits values in lexicographic key order, from the first key >= `from`. `each` returns false to
- * stop. */
-void pmap_each(const struct pmap *map, struct pmap_key from,
-               bool (*each)(void *ctx, struct pmap_value *value), void *ctx);
+
+enum { PMAP_HEIGHT_MAX = 64 };
+struct pmap_iterator {
+    const struct pmap_node *pending[PMAP_HEIGHT_MAX]; /* a stack, with the next node on top */
+    int count;
+};
+/* Iterates in lexicographic key order, from the first key >= `from`, while the map is unchanged. */
+struct pmap_iterator pmap_iterate(const struct pmap *map, struct pmap_key from);
+struct pmap_value *pmap_next(struct pmap_iterator *iterator); /* Returns NULL at the end. */

@@ -266,97 +266,48 @@ size_t image_broker_count(const struct image *image)
     return image->brokers.count;
 }
 
-/* The context that the image_each_* functions pass to pmap_each(). It holds the caller's callback;
- * only one of the callback fields is set. */
-struct iterator {
-    const struct image *image;
-    image_topic_fn *topic;
-    image_broker_fn *broker;
-    image_controller_fn *controller;
-    image_configs_fn *configs;
-    image_feature_fn *feature;
-    void *ctx;
-    enum image_resource type; /* Of the configs, or 0 for all. */
-};
-
-static bool visit_name(void *ctx, struct pmap_value *value)
+const void *image_next(struct image_iterator *iterator)
 {
-    struct iterator *iterator = ctx;
+    struct pmap_value *value = pmap_next(&iterator->values);
+    if (value == NULL ||
+        (iterator->type != 0 && NODE_OF(value, configs_node)->pub.type != iterator->type)) {
+        return NULL;
+    }
+    if (iterator->topics_of == NULL) {
+        return (const char *)value + iterator->item_offset;
+    }
     const struct image_topic *topic =
-        image_topic_by_id(iterator->image, &NODE_OF(value, name_node)->id);
+        image_topic_by_id(iterator->topics_of, &NODE_OF(value, name_node)->id);
     ASSERT(topic != NULL);
-    return iterator->topic(iterator->ctx, topic);
+    return topic;
 }
 
-static bool visit_broker(void *ctx, struct pmap_value *value)
+struct image_iterator image_iterate_topics(const struct image *image, const char *from)
 {
-    struct iterator *iterator = ctx;
-    return iterator->broker(iterator->ctx, &NODE_OF(value, broker_node)->pub);
+    return (struct image_iterator){pmap_iterate(&image->names, KEY_TEXT(from, strlen(from))),
+                                   .topics_of = image};
 }
 
-static bool visit_controller(void *ctx, struct pmap_value *value)
+struct image_iterator image_iterate_configs(const struct image *image, enum image_resource type)
 {
-    struct iterator *iterator = ctx;
-    return iterator->controller(iterator->ctx, &NODE_OF(value, controller_node)->pub);
-}
-
-static bool visit_configs(void *ctx, struct pmap_value *value)
-{
-    struct iterator *iterator = ctx;
-    const struct image_configs *configs = &NODE_OF(value, configs_node)->pub;
-    return (iterator->type == 0 || configs->type == iterator->type) &&
-           iterator->configs(iterator->ctx, configs);
-}
-
-static bool visit_feature(void *ctx, struct pmap_value *value)
-{
-    struct iterator *iterator = ctx;
-    return iterator->feature(iterator->ctx, &NODE_OF(value, feature_node)->pub);
-}
-
-#define FROM_START ((struct pmap_key){NULL, 0})
-
-void image_each_topic_from(const struct image *image, const char *from, image_topic_fn *each,
-                           void *ctx)
-{
-    ASSERT(each != NULL && from != NULL);
-    struct iterator iterator = {.image = image, .topic = each, .ctx = ctx};
-    pmap_each(&image->names, KEY_TEXT(from, strlen(from)), visit_name, &iterator);
-}
-
-void image_each_topic(const struct image *image, image_topic_fn *each, void *ctx)
-{
-    image_each_topic_from(image, "", each, ctx);
-}
-
-void image_each_broker(const struct image *image, image_broker_fn *each, void *ctx)
-{
-    struct iterator iterator = {.broker = each, .ctx = ctx};
-    pmap_each(&image->brokers, FROM_START, visit_broker, &iterator);
-}
-
-void image_each_controller(const struct image *image, image_controller_fn *each, void *ctx)
-{
-    struct iterator iterator = {.controller = each, .ctx = ctx};
-    pmap_each(&image->controllers, FROM_START, visit_controller, &iterator);
-}
-
-void image_each_configs(const struct image *image, image_configs_fn *each, void *ctx)
-{
-    struct iterator iterator = {.configs = each, .ctx = ctx};
-    pmap_each(&image->configs, FROM_START, visit_configs, &iterator);
-}
-
-void image_each_configs_of(const struct image *image, enum image_resource type,
-                           image_configs_fn *each, void *ctx)
-{
-    struct iterator iterator = {.configs = each, .ctx = ctx, .type = type};
     LOCAL_BYTES(scratch);
-    pmap_each(&image->configs, configs_key(type, "", 0, &scratch), visit_configs, &iterator);
+    struct image_iterator iterator =
+        ITERATOR_OF(&image->configs, configs_key(type, "", 0, &scratch), configs_node);
+    iterator.type = type;
+    return iterator;
 }
 
-void image_each_feature(const struct image *image, image_feature_fn *each, void *ctx)
+struct image_iterator image_iterate_brokers(const struct image *image)
 {
-    struct iterator iterator = {.feature = each, .ctx = ctx};
-    pmap_each(&image->features, FROM_START, visit_feature, &iterator);
+    return ITERATOR_OF(&image->brokers, KEY_TEXT("", 0), broker_node);
+}
+
+struct image_iterator image_iterate_controllers(const struct image *image)
+{
+    return ITERATOR_OF(&image->controllers, KEY_TEXT("", 0), controller_node);
+}
+
+struct image_iterator image_iterate_features(const struct image *image)
+{
+    return ITERATOR_OF(&image->features, KEY_TEXT("", 0), feature_node);
 }

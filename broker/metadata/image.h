@@ -16,6 +16,7 @@
  * strings are NUL-terminated. */
 #pragma once
 
+#include "broker/metadata/copy_on_write_map.h"
 #include "common/base/uuid.h"
 
 struct image;
@@ -181,40 +182,38 @@ size_t image_group_config_bytes(const struct image *image);
 /* Returns what one config of a group adds to that, or 0 if `value` is NULL. */
 size_t image_group_config_cost(const char *group, const char *value);
 size_t image_broker_count(const struct image *image);
-
-typedef bool image_topic_fn(void *ctx, const struct image_topic *topic);
-typedef bool image_broker_fn(void *ctx, const struct image_broker *broker);
-typedef bool image_controller_fn(void *ctx, const struct image_controller *controller);
-typedef bool image_configs_fn(void *ctx, const struct image_configs *configs);
-typedef bool image_feature_fn(void *ctx, const struct image_feature *feature);
-
-/* In all iterators, `each` returns false to stop. It must not modify or free the image. */
-void image_each_topic(const struct image *image, image_topic_fn *each, void *ctx);
-/* Visits topics whose name is >= `from` in byte order, for the DescribeTopicPartitions cursor. */
-void image_each_topic_from(const struct image *image, const char *from, image_topic_fn *each,
-                           void *ctx);
-void image_each_broker(const struct image *image, image_broker_fn *each, void *ctx);
-void image_each_controller(const struct image *image, image_controller_fn *each, void *ctx);
-void image_each_configs(const struct image *image, image_configs_fn *each, void *ctx);
-/* Visits the resources of one type, in name order, without examining the others. */
-void image_each_configs_of(const struct image *image, enum image_resource type,
-                           image_configs_fn *each, void *ctx);
-void image_each_feature(const struct image *image, image_feature_fn *each, void *ctx);
-
-/* The partition iterators below use an index, so their cost is proportional to the number of
- * matches and not to the cluster's size. They visit partitions ordered by topic id, then partition
- * id. */
-typedef bool image_partition_fn(void *ctx, const struct image_topic *topic,
-                                const struct image_partition *partition);
-/* Visits the partitions whose ISR contains the broker. */
-void image_each_isr_partition(const struct image *image, int32_t broker_id,
-                              image_partition_fn *each, void *ctx);
-/* Visits the partitions whose ELR is not empty. */
-void image_each_with_elr(const struct image *image, image_partition_fn *each, void *ctx);
-void image_each_leaderless(const struct image *image, image_partition_fn *each, void *ctx);
 bool image_leads_any(const struct image *image, int32_t broker_id);
-/* Visits the partitions with a reassignment in progress (KIP-455). */
-void image_each_reassigning(const struct image *image, image_partition_fn *each, void *ctx);
+
+struct image_iterator {
+    struct pmap_iterator values;
+    size_t item_offset;            /* the position of the item in each value */
+    const struct image *topics_of; /* Not NULL if the values are names of this image's topics. */
+    enum image_resource type;      /* If not 0, the configs of another type end the iteration. */
+};
+/* Iterates over the topics whose name is >= `from` in byte order. */
+struct image_iterator image_iterate_topics(const struct image *image, const char *from);
+struct image_iterator image_iterate_brokers(const struct image *image);
+struct image_iterator image_iterate_controllers(const struct image *image);
+/* Iterates over the resources of one type in name order, or over all if `type` is 0. */
+struct image_iterator image_iterate_configs(const struct image *image, enum image_resource type);
+struct image_iterator image_iterate_features(const struct image *image);
+const void *image_next(struct image_iterator *iterator); /* Returns NULL at the end. */
+
+/* Declares `item` as a pointer to each `struct type` that an iterator returns. The body must not
+ * modify or free the image. The outer loop runs once, so `break` works as usual. */
+#define IMAGE_LOOP(type, item, iterator)                                                           \
+    for (struct image_iterator item##_state = (iterator), *item##_at = &item##_state;              \
+         item##_at != NULL; item##_at = NULL)                                                      \
+        for (const struct type *item; (item = image_next(item##_at)) != NULL;)
+#define FOR_EACH_TOPIC(item, image) FOR_EACH_TOPIC_FROM(item, image, "")
+#define FOR_EACH_TOPIC_FROM(item, image, from)                                                     \
+    IMAGE_LOOP(image_topic, item, image_iterate_topics(image, from))
+#define FOR_EACH_BROKER(item, image) IMAGE_LOOP(image_broker, item, image_iterate_brokers(image))
+#define FOR_EACH_CONTROLLER(item, image)                                                           \
+    IMAGE_LOOP(image_controller, item, image_iterate_controllers(image))
+#define FOR_EACH_CONFIGS(item, image, type)                                                        \
+    IMAGE_LOOP(image_configs, item, image_iterate_configs(image, type))
+#define FOR_EACH_FEATURE(item, image) IMAGE_LOOP(image_feature, item, image_iterate_features(image))
 
 struct image_delta_topic {
     struct uuid id;
@@ -239,8 +238,6 @@ struct image_delta {
     size_t topic_count;
     const int32_t *brokers; /* brokers that registered, changed or were unregistered */
     size_t broker_count;
-    const int32_t *controllers;
-    size_t controller_count;
     /* the resources whose configs changed, including deleted topics */
     const struct image_delta_configs *const *configs;
     size_t configs_count;
@@ -248,7 +245,6 @@ struct image_delta {
     const struct image_entry_change *entries;
     size_t entry_count;
     bool features;
-    bool producer_ids;
     bool released_topics; /* A held topic (held_topics.h) may have been purged or undeleted. */
     struct image_delta_state *state; /* private to the metadata module */
 };

@@ -16,8 +16,6 @@ struct image_delta_state {
     size_t topics_capacity;
     int32_t *brokers;
     size_t brokers_capacity;
-    int32_t *controllers;
-    size_t controllers_capacity;
     const struct image_delta_configs **configs;
     size_t configs_capacity;
     /* the set of resources already listed in `configs`, to avoid duplicates */
@@ -63,7 +61,6 @@ void image_delta_clear(struct image_delta *delta)
         pmap_clear(&state->configs_seen);
         mem_free(state->topics);
         mem_free(state->brokers);
-        mem_free(state->controllers);
         mem_free(state->configs);
         mem_free(state);
     }
@@ -151,17 +148,6 @@ void delta_broker(struct image_delta *delta, int32_t id)
     }
 }
 
-void delta_controller(struct image_delta *delta, int32_t id)
-{
-    if (delta != NULL &&
-        !ids_contain((struct image_ids){delta->controllers, (int32_t)delta->controller_count},
-                     id)) {
-        struct image_delta_state *state = state_of(delta);
-        *MEM_PUSH(state->controllers, delta->controller_count, state->controllers_capacity) = id;
-        delta->controllers = state->controllers;
-    }
-}
-
 static void seen_free(struct pmap_value *value)
 {
     mem_free(value);
@@ -177,9 +163,8 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
     struct pmap_key key = configs_key(type, name, strlen(name), &scratch);
     if (pmap_get(&state->configs_seen, key) == NULL) {
         pmap_put(&state->configs_seen, key, MEM_NEW(struct pmap_value, 1, seen_free));
-        struct image_delta_configs *entry = mem_alloc(sizeof *entry);
-        *entry = (struct image_delta_configs){type, mem_strdup(name)};
-        *MEM_PUSH(state->configs, delta->configs_count, state->configs_capacity) = entry;
+        *MEM_PUSH(state->configs, delta->configs_count, state->configs_capacity) =
+            MEM_NEW(struct image_delta_configs, type, mem_strdup(name));
         delta->configs = state->configs;
     }
 }

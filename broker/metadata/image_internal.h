@@ -5,7 +5,6 @@
  * to. Partitions are immutable: a change replaces the entry in the topic's array. */
 #pragma once
 
-#include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
 
@@ -99,6 +98,9 @@ struct pmap_key configs_key(enum image_resource type, const char *name, size_t s
                             struct bytes *scratch);
 
 #define NODE_OF(value_ptr, type) CONTAINER_OF((value_ptr), struct type, value)
+/* Iterates over the `pub` members of the nodes in a map. */
+#define ITERATOR_OF(map, from, type)                                                               \
+    ((struct image_iterator){pmap_iterate(map, from), .item_offset = offsetof(struct type, pub)})
 
 /* Returns a deep copy of the partition, with a reference count of 1. */
 const struct image_partition *partition_new(const struct image_partition *source);
@@ -148,7 +150,6 @@ void delta_topic_deleted(struct image_delta *delta, const struct image_topic *de
 void delta_partition(struct image_delta *delta, const struct uuid *id, const char *name,
                      int32_t partition);
 void delta_broker(struct image_delta *delta, int32_t id);
-void delta_controller(struct image_delta *delta, int32_t id);
 void delta_configs(struct image_delta *delta, enum image_resource type, const char *name);
 void delta_entry(struct image_delta *delta, const struct image_entry *before,
                  const struct image_entry *after);

@@ -28,21 +28,20 @@ struct writer {
     struct arena arena;         /* scratch memory for the current record */
     image_put_fn *put;
     void *ctx;
-    enum err error;
-    enum stored_table table; /* the table whose rows are being written */
 };
 
-static bool flush_record(struct writer *w)
+static enum err flush_record(struct writer *w)
 {
-    ASSERT(w->error == ERR_NONE && w->records.count == 1);
+    ASSERT(w->records.count == 1);
     struct wire_bytes record = record_list_at(&w->records, 0);
-    w->error = record.size > 0 ? w->put(w->ctx, record.data, (size_t)record.size) : ERR_UNSUPPORTED;
+    enum err error =
+        record.size > 0 ? w->put(w->ctx, record.data, (size_t)record.size) : ERR_UNSUPPORTED;
     record_list_truncate(&w->records, 0);
     arena_free(&w->arena);
-    return w->error == ERR_NONE;
+    return error;
 }
 
-static bool put(struct writer *w, enum record_key key, int16_t version, const void *msg)
+static enum err put(struct writer *w, enum record_key key, int16_t version, const void *msg)
 {
     record_list_add(&w->records, key, version, msg);
     return flush_record(w);
@@ -53,31 +52,27 @@ static void *copy(struct writer *w, const void *items, int32_t count, size_t siz
     return count <= 0 ? NULL : arena_dup(&w->arena, items, (size_t)count * size);
 }
 
-static bool put_level(struct writer *w, const char *name, int16_t level)
+static enum err put_level(struct writer *w, const char *name, int16_t level)
 {
-    WIRE_MESSAGE(feature_level_record, record);
-    record.name = wire_str(name);
-    record.feature_level = level;
+    struct feature_level_record record = {.name = wire_str(name), .feature_level = level};
     return put(w, RECORD_FEATURE_LEVEL, 0, &record);
 }
 
-static bool write_feature(void *ctx, const struct image_feature *feature)
-{
-    return strcmp(feature->name, version_feature) == 0 ||
-           put_level(ctx, feature->name, feature->level);
-}
+#define PUT_ENDPOINTS_AND_FEATURES(record, node)                                                   \
+    do {                                                                                           \
+        __auto_type endpoint = ITEMS_NEW(&w->arena, (record).end_points, (node)->endpoint_count);  \
+        FOR_EACH(in, (node)->endpoints, (node)->endpoint_count) {                                  \
+            *endpoint++ = (__typeof__(*endpoint)){wire_str(in->listener), wire_str(in->host),      \
+                                                  in->port, in->security_protocol};                \
+        }                                                                                          \
+        __auto_type feature = ITEMS_NEW(&w->arena, (record).features, (node)->feature_count);      \
+        FOR_EACH(in, (node)->features, (node)->feature_count) {                                    \
+            *feature++ = (__typeof__(*feature)){wire_str(in->name), in->min, in->max};             \
+        }                                                                                          \
+    } while (0)
 
-static void write_features(struct writer *w)
+static enum err write_broker(struct writer *w, const struct image_broker *broker)
 {
-    int16_t level = image_feature_level(w->image, version_feature);
-    if (level == 0 || put_level(w, version_feature, level)) {
-        image_each_feature(w->image, write_feature, w);
-    }
-}
-
-static bool write_broker(void *ctx, const struct image_broker *broker)
-{
-    struct writer *w = ctx;
     int16_t version = image_broker_record_version(w->image);
     WIRE_MESSAGE(register_broker_record, record);
     record.broker_id = broker->id;
@@ -86,19 +81,7 @@ static bool write_broker(void *ctx, const struct image_broker *broker)
     record.rack = broker->rack == NULL ? WIRE_STR_NULL : wire_str(broker->rack);
     record.fenced = broker->fenced;
     record.in_controlled_shutdown = broker->in_controlled_shutdown;
-    ITEMS_NEW_EXACT(&w->arena, record.end_points, broker->endpoint_count);
-    for (int32_t i = 0; i < broker->endpoint_count; i++) {
-        const struct image_endpoint *source = &broker->endpoints[i];
-        record.end_points.items[i] = (struct register_broker_record_end_point){
-            wire_str(source->listener), wire_str(source->host), source->port,
-            source->security_protocol};
-    }
-    ITEMS_NEW_EXACT(&w->arena, record.features, broker->feature_count);
-    for (int32_t i = 0; i < broker->feature_count; i++) {
-        const struct image_feature_range *source = &broker->features[i];
-        record.features.items[i] = (struct register_broker_record_feature){
-            wire_str(source->name), source->min, source->max};
-    }
+    PUT_ENDPOINTS_AND_FEATURES(record, broker);
     if (version >= 3 && broker->log_dir_count > 0) {
         record.log_dirs.items =
             copy(w, broker->log_dirs, broker->log_dir_count, sizeof(struct uuid));
@@ -112,25 +95,12 @@ static bool write_broker(void *ctx, const struct image_broker *broker)
     return put(w, RECORD_REGISTER_BROKER, version, &record);
 }
 
-static bool write_controller(void *ctx, const struct image_controller *controller)
+static enum err write_controller(struct writer *w, const struct image_controller *controller)
 {
-    struct writer *w = ctx;
     WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = controller->id;
     record.incarnation_id = controller->incarnation_id;
-    ITEMS_NEW_EXACT(&w->arena, record.end_points, controller->endpoint_count);
-    for (int32_t i = 0; i < controller->endpoint_count; i++) {
-        const struct image_endpoint *source = &controller->endpoints[i];
-        record.end_points.items[i] = (struct register_controller_record_end_point){
-            wire_str(source->listener), wire_str(source->host), source->port,
-            source->security_protocol};
-    }
-    ITEMS_NEW_EXACT(&w->arena, record.features, controller->feature_count);
-    for (int32_t i = 0; i < controller->feature_count; i++) {
-        const struct image_feature_range *source = &controller->features[i];
-        record.features.items[i] = (struct register_controller_record_feature){
-            wire_str(source->name), source->min, source->max};
-    }
+    PUT_ENDPOINTS_AND_FEATURES(record, controller);
     return put(w, RECORD_REGISTER_CONTROLLER, 0, &record);
 }
 
@@ -141,8 +111,8 @@ static bool write_controller(void *ctx, const struct image_controller *controlle
         (field).count = (source).count;                                                            \
     } while (0)
 
-static bool put_partition(struct writer *w, const struct uuid *topic_id,
-                          const struct image_partition *partition)
+static enum err put_partition(struct writer *w, const struct uuid *topic_id,
+                              const struct image_partition *partition)
 {
     int16_t version = image_partition_record_version(w->image);
     WIRE_MESSAGE(partition_record, record);
@@ -173,93 +143,68 @@ static bool put_partition(struct writer *w, const struct uuid *topic_id,
     return put(w, RECORD_PARTITION, version, &record);
 }
 
-static bool write_topic(void *ctx, const struct image_topic *topic)
+static enum err write_records(struct writer *w)
 {
-    struct writer *w = ctx;
-    WIRE_MESSAGE(topic_record, record);
-    record.name = wire_str(topic->name);
-    record.topic_id = topic->id;
-    bool ok = put(w, RECORD_TOPIC, 0, &record);
-    for (int32_t i = 0; ok && i < topic->partition_count; i++) {
-        if (topic->partitions[i] != NULL) {
-            ok = put_partition(w, &topic->id, topic->partitions[i]);
+    const struct image *image = w->image;
+    int16_t level = image_feature_level(image, version_feature);
+    if (level != 0) {
+        RETURN_IF_ERROR(put_level(w, version_feature, level));
+    }
+    FOR_EACH_FEATURE(feature, image) {
+        if (strcmp(feature->name, version_feature) != 0) {
+            RETURN_IF_ERROR(put_level(w, feature->name, feature->level));
         }
     }
-    return ok;
-}
-
-static bool write_configs(void *ctx, const struct image_configs *configs)
-{
-    struct writer *w = ctx;
-    bool ok = true;
-    for (int32_t i = 0; ok && i < configs->count; i++) {
-        WIRE_MESSAGE(config_record, record);
-        record.resource_type = (int8_t)configs->type;
-        record.resource_name = wire_str(configs->name);
-        record.name = wire_str(configs->items[i].key);
-        record.value = wire_str(configs->items[i].value);
-        ok = put(w, RECORD_CONFIG, 0, &record);
+    FOR_EACH_BROKER(broker, image) {
+        RETURN_IF_ERROR(write_broker(w, broker));
     }
-    return ok;
-}
-
-static bool write_row(void *ctx, const struct stored_row *row)
-{
-    struct writer *w = ctx;
-    stored_table_put(&w->records, w->table, row->key, row->value);
-    return flush_record(w);
-}
-
-static void write_producer_ids(struct writer *w)
-{
-    if (w->image->next_producer_id <= 0) {
-        return;
+    FOR_EACH_CONTROLLER(controller, image) {
+        RETURN_IF_ERROR(write_controller(w, controller));
     }
-    WIRE_MESSAGE(producer_ids_record, record);
-    /* The image does not track which broker received the last block of producer ids. */
-    record.broker_id = -1;
-    record.broker_epoch = -1;
-    record.next_producer_id = w->image->next_producer_id;
-    (void)put(w, RECORD_PRODUCER_IDS, 0, &record);
-}
-
-static bool write_entry(void *ctx, const struct image_entry *entry)
-{
-    struct writer *w = ctx;
-    if (w->error == ERR_NONE) {
-        w->error = w->put(w->ctx, entry->record.data, (size_t)entry->record.size);
+    FOR_EACH_TOPIC(topic, image) {
+        struct topic_record record = {.name = wire_str(topic->name), .topic_id = topic->id};
+        RETURN_IF_ERROR(put(w, RECORD_TOPIC, 0, &record));
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            if (topic->partitions[i] != NULL) {
+                RETURN_IF_ERROR(put_partition(w, &topic->id, topic->partitions[i]));
+            }
+        }
     }
-    return w->error == ERR_NONE;
+    FOR_EACH_CONFIGS(configs, image, 0) {
+        FOR_EACH_ITEM(config, *configs) {
+            struct config_record record = {.resource_type = (int8_t)configs->type,
+                                           .resource_name = wire_str(configs->name),
+                                           .name = wire_str(config->key),
+                                           .value = wire_str(config->value)};
+            RETURN_IF_ERROR(put(w, RECORD_CONFIG, 0, &record));
+        }
+    }
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        FOR_EACH_ROW(row, image, table, "") {
+            stored_table_put(&w->records, table, row->key, row->value);
+            RETURN_IF_ERROR(flush_record(w));
+        }
+    }
+    for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
+        FOR_EACH_ENTRY(entry, image, kind) {
+            RETURN_IF_ERROR(w->put(w->ctx, entry->record.data, (size_t)entry->record.size));
+        }
+        if (kind == IMAGE_QUOTA && image->next_producer_id > 0) {
+            /* The image does not track which broker received the last block of producer ids. */
+            struct producer_ids_record record = {
+                .broker_id = -1, .broker_epoch = -1, .next_producer_id = image->next_producer_id};
+            RETURN_IF_ERROR(put(w, RECORD_PRODUCER_IDS, 0, &record));
+        }
+    }
+    return ERR_NONE;
 }
 
 enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
 {
     ASSERT(!image->in_transaction && each != NULL);
-    struct writer w = {.image = image, .put = each, .ctx = ctx, .error = ERR_NONE};
-    write_features(&w);
-    if (w.error == ERR_NONE) {
-        image_each_broker(image, write_broker, &w);
-    }
-    if (w.error == ERR_NONE) {
-        image_each_controller(image, write_controller, &w);
-    }
-    if (w.error == ERR_NONE) {
-        image_each_topic(image, write_topic, &w);
-    }
-    if (w.error == ERR_NONE) {
-        image_each_configs(image, write_configs, &w);
-    }
-    for (; w.error == ERR_NONE && w.table < STORED_TABLE_COUNT; w.table++) {
-        stored_table_each(image, w.table, "", write_row, &w);
-    }
-    image_each_entry(image, IMAGE_QUOTA, write_entry, &w);
-    if (w.error == ERR_NONE) {
-        write_producer_ids(&w);
-    }
-    image_each_entry(image, IMAGE_ACL, write_entry, &w);
-    image_each_entry(image, IMAGE_SCRAM, write_entry, &w);
-    image_each_entry(image, IMAGE_TOKEN, write_entry, &w);
+    struct writer w = {.image = image, .put = each, .ctx = ctx};
+    enum err error = write_records(&w);
     record_list_free(&w.records);
     arena_free(&w.arena);
-    return w.error;
+    return error;
 }

@@ -185,113 +185,82 @@ void broker_index_update(struct image *image, const struct uuid *topic_id,
     }
 }
 
-struct index_iterator {
-    const struct image *image;
-    int32_t broker_id;
-    bool leads;
-    /* the callback for each partition, or NULL to check only whether the broker leads any
-     * partition */
-    image_partition_fn *each;
-    void *ctx;
-    struct image_cursor cursor;
-    bool is_stopped;
-};
-
-static bool visit_bits(struct index_iterator *iterator, const struct index_node *node)
+static void scan_next_node(struct image_scan *scan)
 {
-    const struct image_topic *topic = image_topic_by_id(iterator->image, &node->topic_id);
-    ASSERT(topic != NULL);
-    int32_t first =
-        uuid_equal(&topic->id, &iterator->cursor.topic_id) ? iterator->cursor.partition : 0;
-    for (int32_t word = 0; word < CHUNK / WORD_BITS; word++) {
-        for (uint64_t left = node->bits[word]; left != 0; left &= left - 1) {
-            int32_t id = node->first + word * WORD_BITS + (int32_t)__builtin_ctzll(left);
-            ASSERT(id < topic->partition_count && topic->partitions[id] != NULL);
-            if (id >= first && !iterator->each(iterator->ctx, topic, topic->partitions[id])) {
-                iterator->cursor = (struct image_cursor){topic->id, id};
-                iterator->is_stopped = true;
-                return false;
+    struct pmap_value *value = pmap_next(&scan->nodes);
+    const struct index_node *node = value != NULL ? NODE_OF(value, index_node) : NULL;
+    scan->node = node != NULL && node->broker_id == scan->broker_id ? node : NULL;
+    scan->topic = NULL;
+    scan->next_bit = 0;
+}
+
+struct image_scan image_scan_begin(const struct image *image, enum image_partition_set set,
+                                   int32_t broker_id, struct image_cursor from)
+{
+    static const int32_t pseudo_ids[] = {[IMAGE_LEADERLESS] = LEADERLESS,
+                                         [IMAGE_IMBALANCED] = IMBALANCED,
+                                         [IMAGE_WITH_ELR] = WITH_ELR,
+                                         [IMAGE_REASSIGNING] = REASSIGNING};
+    struct image_scan scan = {.image = image};
+    scan.broker_id = set == IMAGE_IN_ISR   ? broker_id
+                     : set == IMAGE_IN_ELR ? elr_pseudo_id(broker_id)
+                                           : pseudo_ids[set];
+    if (set != IMAGE_IN_ELR || has_elr_pseudo_id(broker_id)) {
+        struct index_key key = key_of(scan.broker_id, &from.topic_id, from.partition);
+        scan.nodes =
+            pmap_iterate(&image->broker_index, (struct pmap_key){key.bytes, sizeof key.bytes});
+        scan_next_node(&scan);
+    }
+    if (scan.node != NULL && uuid_equal(&scan.node->topic_id, &from.topic_id)) {
+        scan.next_bit = MAX(from.partition - scan.node->first, 0);
+    }
+    return scan;
+}
+
+bool image_scan_next(struct image_scan *scan)
+{
+    for (; scan->node != NULL; scan_next_node(scan)) {
+        if (scan->topic == NULL) {
+            scan->topic = image_topic_by_id(scan->image, &scan->node->topic_id);
+            ASSERT(scan->topic != NULL);
+        }
+        for (int32_t bit = scan->next_bit; bit < CHUNK; bit += WORD_BITS - bit % WORD_BITS) {
+            uint64_t left = scan->node->bits[bit / WORD_BITS] >> (bit % WORD_BITS);
+            if (left != 0) {
+                bit += __builtin_ctzll(left);
+                int32_t id = scan->node->first + bit;
+                ASSERT(id < scan->topic->partition_count && scan->topic->partitions[id] != NULL);
+                scan->partition = scan->topic->partitions[id];
+                scan->next_bit = bit + 1;
+                return true;
             }
         }
     }
-    return true;
-}
-
-static bool visit_node(void *ctx, struct pmap_value *value)
-{
-    struct index_iterator *iterator = ctx;
-    const struct index_node *node = NODE_OF(value, index_node);
-    if (node->broker_id != iterator->broker_id) {
-        return false;
-    }
-    if (iterator->each == NULL) {
-        iterator->leads = node->leader_count > 0;
-        return !iterator->leads;
-    }
-    return visit_bits(iterator, node);
-}
-
-static void iterate_index(struct index_iterator *iterator)
-{
-    struct index_key from =
-        key_of(iterator->broker_id, &iterator->cursor.topic_id, iterator->cursor.partition);
-    pmap_each(&iterator->image->broker_index, (struct pmap_key){from.bytes, sizeof from.bytes},
-              visit_node, iterator);
-}
-
-void image_each_isr_partition(const struct image *image, int32_t broker_id,
-                              image_partition_fn *each, void *ctx)
-{
-    ASSERT(each != NULL && broker_id >= 0);
-    struct index_iterator iterator = {
-        .image = image, .broker_id = broker_id, .each = each, .ctx = ctx};
-    iterate_index(&iterator);
+    return false;
 }
 
 bool image_scan_partitions(const struct image *image, enum image_partition_set set,
                            int32_t broker_id, struct image_cursor *cursor, image_partition_fn *each,
                            void *ctx)
 {
-    struct index_iterator iterator = {.image = image, .each = each, .ctx = ctx, .cursor = *cursor};
-    iterator.broker_id = set == IMAGE_IN_ISR       ? broker_id
-                         : set == IMAGE_IN_ELR     ? elr_pseudo_id(broker_id)
-                         : set == IMAGE_LEADERLESS ? LEADERLESS
-                                                   : IMBALANCED;
-    if (set != IMAGE_IN_ELR || has_elr_pseudo_id(broker_id)) {
-        iterate_index(&iterator);
+    struct image_scan scan = image_scan_begin(image, set, broker_id, *cursor);
+    while (image_scan_next(&scan)) {
+        if (!each(ctx, scan.topic, scan.partition)) {
+            *cursor = (struct image_cursor){scan.topic->id, scan.partition->partition};
+            return false;
+        }
     }
-    *cursor = iterator.is_stopped ? iterator.cursor : (struct image_cursor){0};
-    return !iterator.is_stopped;
-}
-
-static void iterate_set(const struct image *image, int32_t pseudo_id, image_partition_fn *each,
-                        void *ctx)
-{
-    ASSERT(each != NULL && pseudo_id < 0);
-    struct index_iterator iterator = {
-        .image = image, .broker_id = pseudo_id, .each = each, .ctx = ctx};
-    iterate_index(&iterator);
-}
-
-void image_each_leaderless(const struct image *image, image_partition_fn *each, void *ctx)
-{
-    iterate_set(image, LEADERLESS, each, ctx);
-}
-
-void image_each_reassigning(const struct image *image, image_partition_fn *each, void *ctx)
-{
-    iterate_set(image, REASSIGNING, each, ctx);
-}
-
-void image_each_with_elr(const struct image *image, image_partition_fn *each, void *ctx)
-{
-    iterate_set(image, WITH_ELR, each, ctx);
+    *cursor = (struct image_cursor){0};
+    return true;
 }
 
 bool image_leads_any(const struct image *image, int32_t broker_id)
 {
     ASSERT(broker_id >= 0);
-    struct index_iterator iterator = {.image = image, .broker_id = broker_id};
-    iterate_index(&iterator);
-    return iterator.leads;
+    struct image_scan scan =
+        image_scan_begin(image, IMAGE_IN_ISR, broker_id, (struct image_cursor){0});
+    while (scan.node != NULL && scan.node->leader_count == 0) {
+        scan_next_node(&scan);
+    }
+    return scan.node != NULL;
 }

@@ -297,27 +297,12 @@ const struct image_token *image_token(const struct image *image, const char *id)
     return entry == NULL ? NULL : &entry->token;
 }
 
-struct token_search {
-    const char *after;
-    const struct image_token *found;
-};
-
-static bool find_next_token(void *ctx, struct pmap_value *value)
-{
-    struct token_search *search = ctx;
-    const struct image_token *token = &NODE_OF(value, entry_node)->pub.token;
-    if (search->after == NULL || strcmp(token->id, search->after) != 0) {
-        search->found = token;
-    }
-    return search->found == NULL;
-}
-
 const struct image_token *image_token_after(const struct image *image, const char *id)
 {
-    struct token_search search = {id, NULL};
-    const char *from = id != NULL ? id : "";
-    pmap_each(&image->entries[IMAGE_TOKEN], KEY_TEXT(from, strlen(from)), find_next_token, &search);
-    return search.found;
+    struct pmap_key from = KEY_TEXT(id, id != NULL ? strlen(id) + 1 : 0); /* The NUL skips `id`. */
+    struct image_iterator tokens = ITERATOR_OF(&image->entries[IMAGE_TOKEN], from, entry_node);
+    const struct image_entry *entry = image_next(&tokens);
+    return entry == NULL ? NULL : &entry->token;
 }
 
 const struct image_quota *image_quota(const struct image *image,
@@ -333,25 +318,12 @@ size_t image_entry_count(const struct image *image, enum image_entry_kind kind)
     return image->entries[kind].count;
 }
 
-struct visitor {
-    bool (*each)(void *ctx, const struct image_entry *entry);
-    void *ctx;
-};
-
-static bool visit(void *ctx, struct pmap_value *value)
+struct image_iterator image_iterate_entries(const struct image *image, enum image_entry_kind kind)
 {
-    const struct visitor *visitor = ctx;
-    return visitor->each(visitor->ctx, &NODE_OF(value, entry_node)->pub);
+    return ITERATOR_OF(&image->entries[kind], KEY_TEXT("", 0), entry_node);
 }
 
-void image_each_entry(const struct image *image, enum image_entry_kind kind,
-                      bool (*each)(void *ctx, const struct image_entry *entry), void *ctx)
+struct image_iterator image_iterate_acls(const struct image *image, const struct uuid *from)
 {
-    pmap_each(&image->entries[kind], KEY_TEXT("", 0), visit, &(struct visitor){each, ctx});
-}
-
-void image_each_acl_from(const struct image *image, const struct uuid *from,
-                         bool (*each)(void *ctx, const struct image_entry *entry), void *ctx)
-{
-    pmap_each(&image->entries[IMAGE_ACL], KEY_UUID(from), visit, &(struct visitor){each, ctx});
+    return ITERATOR_OF(&image->entries[IMAGE_ACL], KEY_UUID(from), entry_node);
 }

@@ -111,11 +111,13 @@ const struct image_quota *image_quota(const struct image *image,
 size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
 /* Visits ACLs and tokens by id, credentials by user and then mechanism, or quotas by entity and
  * then key. */
-void image_each_entry(const struct image *image, enum image_entry_kind kind,
-                      bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
+struct image_iterator image_iterate_entries(const struct image *image, enum image_entry_kind kind);
+#define FOR_EACH_ENTRY(item, image, kind)                                                          \
+    IMAGE_LOOP(image_entry, item, image_iterate_entries(image, kind))
 /* Visits the ACLs whose id is `from` or follows it in byte order. */
-void image_each_acl_from(const struct image *image, const struct uuid *from,
-                         bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
+struct image_iterator image_iterate_acls(const struct image *image, const struct uuid *from);
+#define FOR_EACH_ACL_FROM(item, image, from)                                                       \
+    IMAGE_LOOP(image_entry, item, image_iterate_acls(image, from))
 
 /* A reference keeps an entry alive independently of any image, for example in an index. Both
  * functions accept NULL, and may be called only on the event-loop thread. */

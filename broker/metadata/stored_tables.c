@@ -48,22 +48,10 @@ size_t stored_table_room(const struct image *image, enum stored_table table)
     return count < tables[table].rows_max ? tables[table].rows_max - count : 0;
 }
 
-struct row_visitor {
-    bool (*each)(void *ctx, const struct stored_row *row);
-    void *ctx;
-};
-
-static bool visit_row(void *ctx, struct pmap_value *value)
+struct image_iterator stored_table_iterate(const struct image *image, enum stored_table table,
+                                           const char *from)
 {
-    const struct row_visitor *visitor = ctx;
-    return visitor->each(visitor->ctx, &NODE_OF(value, row_node)->pub);
-}
-
-void stored_table_each(const struct image *image, enum stored_table table, const char *from,
-                       bool (*each)(void *ctx, const struct stored_row *row), void *ctx)
-{
-    struct row_visitor visitor = {each, ctx};
-    pmap_each(&image->tables[table], KEY_TEXT(from, strlen(from)), visit_row, &visitor);
+    return ITERATOR_OF(&image->tables[table], KEY_TEXT(from, strlen(from)), row_node);
 }
 
 void stored_table_put(struct record_list *records, enum stored_table table, const char *key,

@@ -47,9 +47,11 @@ const char *stored_table_get(const struct image *image, enum stored_table table,
 size_t stored_table_count(const struct image *image, enum stored_table table);
 /* Returns how many more rows the table may hold. A writer must not add more than that. */
 size_t stored_table_room(const struct image *image, enum stored_table table);
-/* Visits the rows whose key is >= `from`, in byte order, until `each` returns false. */
-void stored_table_each(const struct image *image, enum stored_table table, const char *from,
-                       bool (*each)(void *ctx, const struct stored_row *row), void *ctx);
+/* Visits the rows whose key is >= `from`, in byte order. */
+struct image_iterator stored_table_iterate(const struct image *image, enum stored_table table,
+                                           const char *from);
+#define FOR_EACH_ROW(item, image, table, from)                                                     \
+    IMAGE_LOOP(stored_row, item, stored_table_iterate(image, table, from))
 /* Adds a record that sets a row, or deletes it if `value` is NULL. Each string must be shorter than
  * 32 KiB. */
 void stored_table_put(struct record_list *records, enum stored_table table, const char *key,

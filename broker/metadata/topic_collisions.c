@@ -42,19 +42,15 @@ void topic_collisions_remove(struct image *image, const struct image_topic *topi
     }
 }
 
-static bool take_first(void *ctx, struct pmap_value *value)
-{
-    *(const struct uuid **)ctx = &NODE_OF(value, name_node)->id;
-    return false;
-}
-
 const struct image_topic *topic_collisions_find(const struct image *image, const char *name)
 {
     struct collision_key wanted;
     struct collision_key found;
     const struct uuid *id = NULL;
     if (make_key(name, &(struct uuid){{0}}, &wanted)) {
-        pmap_each(&image->collisions, map_key(&wanted), take_first, (void *)&id);
+        struct pmap_iterator names = pmap_iterate(&image->collisions, map_key(&wanted));
+        struct pmap_value *first = pmap_next(&names);
+        id = first != NULL ? &NODE_OF(first, name_node)->id : NULL;
     }
     const struct image_topic *topic = id != NULL ? image_topic_by_id(image, id) : NULL;
     bool collides = topic != NULL && make_key(topic->name, id, &found) &&

@@ -68,55 +68,43 @@ struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, co
     return found;
 }
 
-struct loss_report {
-    struct replica_manager *manager;
-    struct arena *arena;
-    struct broker_heartbeat_request *request;
-    int32_t parts;
-};
-
-static bool report_if_lost(void *ctx, const struct stored_row *row)
-{
-    struct loss_report *report = ctx;
-    struct replica_manager *manager = report->manager;
-    struct held_topic topic;
-    struct held_topic_state state;
-    if (report->parts >= HELD_REPORT_PARTS) {
-        snprintf(manager->next_held_key, sizeof manager->next_held_key, "%s", row->key);
-        return false;
-    }
-    if (!held_topic_parse(row, report->arena, &topic) ||
-        !held_topic_get_state(manager->image, &topic, report->arena, &state)) {
-        return true;
-    }
-    const char *name = wire_str_dup(report->arena, topic.name);
-    struct broker_heartbeat_request_lost_topic lost = {.topic_id = topic.topic_id};
-    ITEMS_RESERVE(report->arena, lost.partitions, state.partitions.count);
-    for (int32_t i = 0; i < state.partitions.count; i++) {
-        const struct held_topic_state_partition *saved = &state.partitions.items[i];
-        if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count},
-                        manager->config.broker_id) &&
-            held_replicas_find_dir(manager, name, &topic.topic_id, i) == NULL) {
-            lost.partitions.items[lost.partitions.count++] = i;
-        }
-    }
-    if (lost.partitions.count > 0) {
-        report->request->lost_topics.items[report->request->lost_topics.count++] = lost;
-    }
-    report->parts += topic.part_count;
-    return true;
-}
-
 void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
                                struct broker_heartbeat_request *request)
 {
-    if (manager->image != NULL && stored_table_count(manager->image, STORED_HELD_TOPICS) > 0 &&
-        !replicas_any_dir_offline(manager)) {
-        const char *from = arena_strdup(arena, manager->next_held_key);
-        manager->next_held_key[0] = '\0';
-        ITEMS_RESERVE(arena, request->lost_topics, HELD_REPORT_PARTS);
-        stored_table_each(manager->image, STORED_HELD_TOPICS, from, report_if_lost,
-                          &(struct loss_report){manager, arena, request, 0});
+    if (manager->image == NULL || stored_table_count(manager->image, STORED_HELD_TOPICS) == 0 ||
+        replicas_any_dir_offline(manager)) {
+        return;
+    }
+    int32_t parts = 0;
+    const char *from = arena_strdup(arena, manager->next_held_key);
+    manager->next_held_key[0] = '\0';
+    ITEMS_RESERVE(arena, request->lost_topics, HELD_REPORT_PARTS);
+    FOR_EACH_ROW(row, manager->image, STORED_HELD_TOPICS, from) {
+        struct held_topic topic;
+        struct held_topic_state state;
+        if (parts >= HELD_REPORT_PARTS) {
+            snprintf(manager->next_held_key, sizeof manager->next_held_key, "%s", row->key);
+            break;
+        }
+        if (!held_topic_parse(row, arena, &topic) ||
+            !held_topic_get_state(manager->image, &topic, arena, &state)) {
+            continue;
+        }
+        const char *name = wire_str_dup(arena, topic.name);
+        struct broker_heartbeat_request_lost_topic lost = {.topic_id = topic.topic_id};
+        ITEMS_RESERVE(arena, lost.partitions, state.partitions.count);
+        for (int32_t i = 0; i < state.partitions.count; i++) {
+            const struct held_topic_state_partition *saved = &state.partitions.items[i];
+            if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count},
+                            manager->config.broker_id) &&
+                held_replicas_find_dir(manager, name, &topic.topic_id, i) == NULL) {
+                lost.partitions.items[lost.partitions.count++] = i;
+            }
+        }
+        if (lost.partitions.count > 0) {
+            request->lost_topics.items[request->lost_topics.count++] = lost;
+        }
+        parts += topic.part_count;
     }
 }
 

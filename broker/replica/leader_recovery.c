@@ -354,15 +354,6 @@ static void check_recovery(struct leader_recovery *recovery, int64_t now)
     }
 }
 
-static bool query_broker(void *ctx, const struct image_broker *broker)
-{
-    struct replica_manager *manager = ctx;
-    if (!broker->fenced && broker->id != manager->config.broker_id) {
-        log_position_query_send(manager, broker->id);
-    }
-    return true;
-}
-
 static void on_timer(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, recoveries.timer);
@@ -374,7 +365,11 @@ static void on_timer(struct env_timer *timer)
         any_waiting = any_waiting || !replica->leading;
     }
     if (!list_empty(&manager->recoveries.active)) {
-        image_each_broker(manager->image, query_broker, manager);
+        FOR_EACH_BROKER(broker, manager->image) {
+            if (!broker->fenced && broker->id != manager->config.broker_id) {
+                log_position_query_send(manager, broker->id);
+            }
+        }
         env_timer_after(manager->env, timer, any_waiting ? CHECK_WAITING_MS : CHECK_LEADING_MS);
     }
 }

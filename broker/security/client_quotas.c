@@ -95,9 +95,8 @@ void client_quotas_apply(struct client_quotas *quotas, const struct image_delta 
     }
 }
 
-static bool add_rank(void *ctx, const struct image_entry *entry)
+static void add_rank(struct client_quotas *quotas, const struct image_entry *entry)
 {
-    struct client_quotas *quotas = ctx;
     const struct image_quota_entity *entity = &entry->quota.entity;
     enum quota_kind kind = quota_kind_of(wire_str(entry->quota.key));
     int rank = 0;
@@ -109,7 +108,6 @@ static bool add_rank(void *ctx, const struct image_entry *entry)
     if (kind != QUOTA_KINDS) {
         quotas->ranks[kind] |= 1u << rank;
     }
-    return true;
 }
 
 static const struct image_quota *find_quota(struct client_quotas *quotas, const struct image *image,
@@ -119,7 +117,9 @@ static const struct image_quota *find_quota(struct client_quotas *quotas, const 
     if (!quotas->has_current_ranks) {
         quotas->has_current_ranks = true;
         memset(quotas->ranks, 0, sizeof quotas->ranks);
-        image_each_entry(image, IMAGE_QUOTA, add_rank, quotas);
+        FOR_EACH_ENTRY(entry, image, IMAGE_QUOTA) {
+            add_rank(quotas, entry);
+        }
     }
     const struct image_quota *quota = NULL;
     for (int rank = 0; quota == NULL && rank < RANKS; rank++) {

@@ -152,36 +152,6 @@ static void on_registered(void *ctx, const void *body)
                                 REGISTER_DOUBLE_MAX);
 }
 
-static void fill_listeners(struct broker *broker, struct broker_registration_request *request)
-{
-    struct arena *arena = &broker->registration.request.arena;
-    ITEMS_RESERVE_EXACT(arena, request->listeners, broker->sockets.listener_count);
-    FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
-        if (listener->kind == API_BROKER) {
-            int32_t n = request->listeners.count++;
-            request->listeners.items[n].name = wire_str(listener->name);
-            request->listeners.items[n].host = wire_str(listener->advertised_host);
-            request->listeners.items[n].port = listener->advertised_port;
-            request->listeners.items[n].security_protocol = (int16_t)listener->protocol;
-        }
-    }
-}
-
-static void fill_features(struct broker *broker, struct broker_registration_request *request)
-{
-    size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
-    ITEMS_RESERVE(&broker->registration.request.arena, request->features, count);
-    request->features.count = (int32_t)count + 1;
-    for (size_t i = 0; i < count; i++) {
-        request->features.items[i].name = wire_str(features[i].name);
-        request->features.items[i].min_supported_version = features[i].min;
-        request->features.items[i].max_supported_version = features[i].max;
-    }
-    request->features.items[count].name = wire_str(BARNABAS_FEATURE);
-    request->features.items[count].max_supported_version = BARNABAS_LEVEL_LATEST;
-}
-
 static void fill_online_dirs(struct broker *broker, struct broker_registration_request *request)
 {
     ITEMS_RESERVE_EXACT(&broker->registration.request.arena, request->log_dirs, broker->dir_count);
@@ -225,31 +195,24 @@ void broker_lifecycle_register(struct broker *broker)
     request->incarnation_id = self->incarnation_id;
     request->rack = wire_str(settings_string(broker->settings->values, "broker.rack"));
     request->previous_broker_epoch = previous_epoch(broker);
-    fill_listeners(broker, request);
-    fill_features(broker, request);
+    FILL_LISTENERS_AND_FEATURES(broker, API_BROKER, &self->request.arena, request);
     fill_online_dirs(broker, request);
     controller_request_send(&self->request, broker->rpc, on_registered);
 }
 
 struct peer_counts {
-    int32_t own_id;
     int unfenced;
     int shutting_down; /* The number of unfenced brokers in controlled shutdown. */
 };
 
-static bool count_peer(void *ctx, const struct image_broker *broker)
-{
-    struct peer_counts *others = ctx;
-    bool counts = broker->id != others->own_id && !broker->fenced;
-    others->unfenced += counts;
-    others->shutting_down += counts && broker->in_controlled_shutdown;
-    return true;
-}
-
 static struct peer_counts count_peers(const struct broker *broker)
 {
-    struct peer_counts others = {.own_id = broker->node_id};
-    image_each_broker(broker->image, count_peer, &others);
+    struct peer_counts others = {0};
+    FOR_EACH_BROKER(peer, broker->image) {
+        bool counts = peer->id != broker->node_id && !peer->fenced;
+        others.unfenced += counts;
+        others.shutting_down += counts && peer->in_controlled_shutdown;
+    }
     return others;
 }
 

@@ -36,38 +36,6 @@ static void on_registered(void *ctx, const void *response)
     controller_request_resend_after(&self->request, broker->env, RETRY_MS);
 }
 
-static int32_t fill_listeners(struct broker *broker,
-                              struct controller_registration_request *request)
-{
-    struct arena *arena = &broker->controller_registration.request.arena;
-    ITEMS_RESERVE(arena, request->listeners, broker->sockets.listener_count);
-    FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
-        if (listener->kind == API_CONTROLLER) {
-            int32_t n = request->listeners.count++;
-            request->listeners.items[n].name = wire_str(listener->name);
-            request->listeners.items[n].host = wire_str(listener->advertised_host);
-            request->listeners.items[n].port = listener->advertised_port;
-            request->listeners.items[n].security_protocol = (int16_t)listener->protocol;
-        }
-    }
-    return request->listeners.count;
-}
-
-static void fill_features(struct broker *broker, struct controller_registration_request *request)
-{
-    size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
-    ITEMS_RESERVE(&broker->controller_registration.request.arena, request->features, count);
-    request->features.count = (int32_t)count + 1;
-    for (size_t i = 0; i < count; i++) {
-        request->features.items[i].name = wire_str(features[i].name);
-        request->features.items[i].min_supported_version = features[i].min;
-        request->features.items[i].max_supported_version = features[i].max;
-    }
-    request->features.items[count].name = wire_str(BARNABAS_FEATURE);
-    request->features.items[count].max_supported_version = BARNABAS_LEVEL_LATEST;
-}
-
 /* Returns true if this controller is not yet registered and a leader can accept the request. */
 static bool needs_registration(const struct broker *broker)
 {
@@ -118,12 +86,12 @@ void controller_registration_update(struct broker *broker)
     }
     struct controller_registration_request *request =
         controller_request_begin(&self->request, WIRE_CONTROLLER_REGISTRATION, resend, broker);
+    FILL_LISTENERS_AND_FEATURES(broker, API_CONTROLLER, &self->request.arena, request);
     /* A single-node cluster may have no controller listener, and then has nothing to register. */
-    if (fill_listeners(broker, request) == 0) {
+    if (request->listeners.count == 0) {
         arena_free(&self->request.arena);
         return;
     }
-    fill_features(broker, request);
     request->controller_id = broker->node_id;
     request->incarnation_id = broker->registration.incarnation_id;
     controller_request_send(&self->request, broker->rpc, on_registered);

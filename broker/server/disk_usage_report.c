@@ -9,11 +9,6 @@
 
 enum { SLICE_DELAY_MS = 10 };
 
-struct report {
-    struct broker *broker;
-    struct broker_heartbeat_request *request;
-};
-
 static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *request)
 {
     ITEMS_RESERVE_EXACT(&broker->registration.request.arena, request->dir_spaces,
@@ -55,28 +50,17 @@ static int64_t size_of(const struct broker *broker, const struct replica *replic
     return replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_EMPTY_LEADER : log_bytes(log);
 }
 
-static void add_size(const struct report *report, const struct replica *replica, bool is_moving)
+static void add_size(const struct broker *broker, struct broker_heartbeat_request *request,
+                     const struct replica *replica, bool is_moving)
 {
-    struct broker_heartbeat_request *request = report->request;
     if (replica != NULL && !replica_is_deleted(replica) && replica_log(replica) != NULL) {
-        int64_t bytes = size_of(report->broker, replica);
+        int64_t bytes = size_of(broker, replica);
         request->replica_sizes.items[request->replica_sizes.count++] =
             (struct broker_heartbeat_request_replica_size){.topic_id = *replica_topic_id(replica),
                                                            .partition = replica_partition(replica),
                                                            .size_bytes = bytes,
                                                            .is_moving = is_moving};
     }
-}
-
-static bool add_moving(void *ctx, const struct stored_row *row)
-{
-    const struct report *report = ctx;
-    struct owned_move move;
-    if (owned_move_parse(row, &move)) {
-        add_size(report, replicas_find(report->broker->replicas, &move.topic_id, move.partition),
-                 true);
-    }
-    return report->request->replica_sizes.count < DISK_USAGE_LIST_MAX;
 }
 
 void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_request *request)
@@ -87,15 +71,23 @@ void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_reque
     size_t capacity = stored_table_count(broker->image, STORED_MOVES) +
                       (self->are_sizes_wanted ? DISK_USAGE_LIST_MAX : 0);
     ITEMS_RESERVE_EXACT(&self->request.arena, request->replica_sizes, capacity);
-    stored_table_each(broker->image, STORED_MOVES, "", add_moving,
-                      &(struct report){broker, request});
+    FOR_EACH_ROW(row, broker->image, STORED_MOVES, "") {
+        struct owned_move move;
+        if (owned_move_parse(row, &move)) {
+            add_size(broker, request,
+                     replicas_find(broker->replicas, &move.topic_id, move.partition), true);
+        }
+        if (request->replica_sizes.count >= DISK_USAGE_LIST_MAX) {
+            break;
+        }
+    }
     if (!self->are_sizes_wanted) {
         return;
     }
     const struct change_table *table = replicas_changes(broker->replicas);
     int32_t slot = self->sizes_cursor;
     for (; slot < table->count && slot - self->sizes_cursor < DISK_USAGE_LIST_MAX; slot++) {
-        add_size(&(struct report){broker, request}, change_table_at(table, slot), false);
+        add_size(broker, request, change_table_at(table, slot), false);
     }
     request->sizes_cursor = self->sizes_cursor;
     request->next_sizes_cursor = slot < table->count ? slot : -1;

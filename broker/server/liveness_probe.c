@@ -197,24 +197,19 @@ void liveness_probe_on_disconnect(void *ctx, int32_t broker_id, int64_t broker_e
     }
 }
 
-static bool probe_after_failover(void *ctx, const struct image_broker *peer)
-{
-    struct broker *broker = ctx;
-    if (should_probe(broker, peer)) {
-        int64_t last_response_ms = quorum_last_response_ms(broker->quorum, peer->id);
-        if (last_response_ms >= 0) {
-            controller_broker_unresponsive(broker->controller, peer->id, last_response_ms);
-        }
-        start_probe(broker, peer);
-    }
-    return true;
-}
-
 void liveness_probe_start_all(struct broker *broker)
 {
     ASSERT(list_empty(&broker->probes));
     if (broker->phase < BROKER_STOPPING && controller_active(broker->controller)) {
-        image_each_broker(controller_image(broker->controller), probe_after_failover, broker);
+        FOR_EACH_BROKER(peer, controller_image(broker->controller)) {
+            if (should_probe(broker, peer)) {
+                int64_t last_response_ms = quorum_last_response_ms(broker->quorum, peer->id);
+                if (last_response_ms >= 0) {
+                    controller_broker_unresponsive(broker->controller, peer->id, last_response_ms);
+                }
+                start_probe(broker, peer);
+            }
+        }
     }
 }
 

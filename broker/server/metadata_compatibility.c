@@ -16,45 +16,25 @@ bool metadata_supports_feature(struct wire_str name, int16_t level)
     return level >= range.min && level <= range.max;
 }
 
-static bool list_if_unsupported(void *ctx, const struct image_feature *feature)
-{
-    struct err_text *list = ctx;
-    if (!metadata_supports_feature(wire_str(feature->name), feature->level)) {
-        struct controller_feature range = supported_range(wire_str(feature->name));
-        char levels[24] = "0";
-        if (range.max > 0) {
-            snprintf(levels, sizeof levels, "%d to %d", range.min, range.max);
-        }
-        size_t used = strlen(list->text);
-        snprintf(list->text + used, sizeof list->text - used, "%s%s=%d (supported: %s)",
-                 used > 0 ? ", " : "", feature->name, feature->level, levels);
-    }
-    return true;
-}
-
 bool metadata_supports_features(const struct image *image, struct err_text *list)
 {
     struct err_text found = {""};
-    image_each_feature(image, list_if_unsupported, &found);
+    FOR_EACH_FEATURE(feature, image) {
+        if (!metadata_supports_feature(wire_str(feature->name), feature->level)) {
+            struct controller_feature range = supported_range(wire_str(feature->name));
+            char levels[24] = "0";
+            if (range.max > 0) {
+                snprintf(levels, sizeof levels, "%d to %d", range.min, range.max);
+            }
+            size_t used = strlen(found.text);
+            snprintf(found.text + used, sizeof found.text - used, "%s%s=%d (supported: %s)",
+                     used > 0 ? ", " : "", feature->name, feature->level, levels);
+        }
+    }
     if (list != NULL) {
         *list = found;
     }
     return found.text[0] == '\0';
-}
-
-/* Appends the console command that moves an unsupported feature into its range. */
-static bool add_remedy(void *ctx, const struct image_feature *feature)
-{
-    struct bytes *commands = ctx;
-    if (metadata_supports_feature(wire_str(feature->name), feature->level)) {
-        return true;
-    }
-    struct controller_feature range = supported_range(wire_str(feature->name));
-    bool too_low = feature->level < range.min;
-    bytes_printf(commands, "%s`barnabas cluster %s-feature %s=%d`",
-                 commands->size > 0 ? " and " : "", too_low ? "upgrade" : "downgrade",
-                 feature->name, too_low ? range.min : range.max);
-    return true;
 }
 
 bool metadata_require_features(struct broker *broker, const struct image *image, const char *source)
@@ -64,7 +44,17 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
         return true;
     }
     LOCAL_BYTES(commands);
-    image_each_feature(image, add_remedy, &commands);
+    /* Appends the console command that moves an unsupported feature into its range. */
+    FOR_EACH_FEATURE(feature, image) {
+        if (metadata_supports_feature(wire_str(feature->name), feature->level)) {
+            continue;
+        }
+        struct controller_feature range = supported_range(wire_str(feature->name));
+        bool too_low = feature->level < range.min;
+        bytes_printf(&commands, "%s`barnabas cluster %s-feature %s=%d`",
+                     commands.size > 0 ? " and " : "", too_low ? "upgrade" : "downgrade",
+                     feature->name, too_low ? range.min : range.max);
+    }
     server_fail(
         broker, BROKER_EXIT_REFUSED,
         "%s has unsupported feature levels: %s. With Apache Kafka running, check the cluster "

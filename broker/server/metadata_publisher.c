@@ -166,33 +166,22 @@ static enum outcome delete_offsets(struct publication *p)
     return p->position < end ? PAUSED : DONE;
 }
 
-struct released_topics {
-    const struct image *image;
-    struct arena arena;
-    const char **items;
-    int count;
-};
-
-static bool add_if_released(void *ctx, const struct stored_row *row)
-{
-    struct released_topics *names = ctx;
-    struct held_topic topic;
-    if (stored_table_get(names->image, STORED_HELD_TOPICS, row->key) == NULL &&
-        held_topic_parse(row, &names->arena, &topic)) {
-        names->items[names->count++] = wire_str_dup(&names->arena, topic.name);
-    }
-    return true;
-}
-
 /* The offsets of a topic that was purged are deleted, and those of an undeleted one return. */
 static enum outcome release_offsets(struct publication *p)
 {
     if (p->is_published && p->broker->phase < BROKER_STOPPING && p->changes.released_topics) {
-        struct released_topics names = {.image = p->broker->image};
-        ITEMS_RESERVE(&names.arena, names, stored_table_count(p->old_image, STORED_HELD_TOPICS));
-        stored_table_each(p->old_image, STORED_HELD_TOPICS, "", add_if_released, &names);
-        groups_topics_deleted(p->broker->groups, names.items, names.count);
-        arena_free(&names.arena);
+        LOCAL_ARENA(arena);
+        size_t capacity = stored_table_count(p->old_image, STORED_HELD_TOPICS) + 1;
+        const char **names = arena_array(&arena, capacity, sizeof *names);
+        int count = 0;
+        FOR_EACH_ROW(row, p->old_image, STORED_HELD_TOPICS, "") {
+            struct held_topic topic;
+            if (stored_table_get(p->broker->image, STORED_HELD_TOPICS, row->key) == NULL &&
+                held_topic_parse(row, &arena, &topic)) {
+                names[count++] = wire_str_dup(&arena, topic.name);
+            }
+        }
+        groups_topics_deleted(p->broker->groups, names, count);
     }
     return DONE;
 }

@@ -159,7 +159,7 @@ static void for_each_file(struct recovery *r, const char *dir,
     }
 }
 
-static bool require_node(struct recovery *r, int32_t id)
+static void require_node(struct recovery *r, int32_t id)
 {
     if (r->error == ERR_NONE && !contains(&r->lost, id) && !contains(&r->survivors, id)) {
         REJECT(r,
@@ -168,17 +168,6 @@ static bool require_node(struct recovery *r, int32_t id)
                "disk is gone",
                id);
     }
-    return r->error == ERR_NONE;
-}
-
-static bool require_broker(void *ctx, const struct image_broker *broker)
-{
-    return require_node(ctx, broker->id);
-}
-
-static bool require_controller(void *ctx, const struct image_controller *controller)
-{
-    return require_node(ctx, controller->id);
 }
 
 static bool has_survivor(const struct recovery *r, struct image_ids brokers)
@@ -186,9 +175,8 @@ static bool has_survivor(const struct recovery *r, struct image_ids brokers)
     return ARRAY_ANY(id, brokers.ids, brokers.count, !contains(&r->lost, *id));
 }
 
-static bool report_lost_partitions(void *ctx, const struct image_topic *topic)
+static void report_lost_partitions(struct recovery *r, const struct image_topic *topic)
 {
-    struct recovery *r = ctx;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *p = topic->partitions[i];
         if (p != NULL && !has_survivor(r, p->isr) && !has_survivor(r, p->elr)) {
@@ -198,7 +186,6 @@ static bool report_lost_partitions(void *ctx, const struct image_topic *topic)
                              : "has no replica left, and has lost all of its records");
         }
     }
-    return true;
 }
 
 static void plan(struct recovery *r)
@@ -210,8 +197,12 @@ static void plan(struct recovery *r)
     if (r->error == ERR_NONE && image_feature_level(r->newest, "metadata.version") == 0) {
         REJECT(r, "%s has no metadata: give copies from other nodes with --survivors", r->dir);
     }
-    image_each_broker(r->newest, require_broker, r);
-    image_each_controller(r->newest, require_controller, r);
+    FOR_EACH_BROKER(broker, r->newest) {
+        require_node(r, broker->id);
+    }
+    FOR_EACH_CONTROLLER(controller, r->newest) {
+        require_node(r, controller->id);
+    }
     if (r->error != ERR_NONE) {
         return;
     }
@@ -223,7 +214,9 @@ static void plan(struct recovery *r)
                  "The lost nodes must never start with their old data, because they could form a\n"
                  "second quorum.\n\n",
                  r->identity.node_id, r->identity.cluster_id, r->newest_node);
-    image_each_topic(r->newest, report_lost_partitions, r);
+    FOR_EACH_TOPIC(topic, r->newest) {
+        report_lost_partitions(r, topic);
+    }
 }
 
 static void back_up_file(void *ctx, const char *name, bool is_dir)

@@ -288,6 +288,25 @@ bool broker_lifecycle_begin_controlled_shutdown(struct broker *broker);
 /* Sends a heartbeat now, because the list of brokers that this one cannot reach has changed. */
 void broker_lifecycle_report_unreachable_brokers(void *broker);
 void broker_lifecycle_stop(struct broker *broker);
+/* Describes the node in a BrokerRegistration or ControllerRegistration request. */
+#define FILL_LISTENERS_AND_FEATURES(broker, listener_kind, arena, request)                         \
+    do {                                                                                           \
+        ITEMS_RESERVE(arena, (request)->listeners, (broker)->sockets.listener_count);              \
+        FOR_EACH(in, (broker)->sockets.listeners, (broker)->sockets.listener_count) {              \
+            if (in->kind == (listener_kind)) {                                                     \
+                __auto_type out = &(request)->listeners.items[(request)->listeners.count++];       \
+                *out = (__typeof__(*out)){wire_str(in->name), wire_str(in->advertised_host),       \
+                                          in->advertised_port, (int16_t)in->protocol};             \
+            }                                                                                      \
+        }                                                                                          \
+        size_t count = 0;                                                                          \
+        const struct controller_feature *features = controller_default_features(&count);           \
+        __auto_type out = ITEMS_NEW_EXACT(arena, (request)->features, count + 1);                  \
+        FOR_EACH(in, features, count) {                                                            \
+            *out++ = (__typeof__(*out)){wire_str(in->name), in->min, in->max};                     \
+        }                                                                                          \
+        *out = (__typeof__(*out)){wire_str(BARNABAS_FEATURE), 0, BARNABAS_LEVEL_LATEST};           \
+    } while (0)
 
 void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_request *request);
 /* Notes which sizes a response asks for. Returns the next heartbeat's delay, at most `delay_ms`. */

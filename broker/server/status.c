@@ -138,22 +138,6 @@ void status_log_load_summary(struct broker *broker)
     }
 }
 
-struct host_visitor {
-    const char *listener;
-    void (*visit)(void *ctx, const char *host);
-    void *ctx;
-};
-
-static bool visit_broker_host(void *ctx, const struct image_broker *peer)
-{
-    const struct host_visitor *visitor = ctx;
-    const struct image_endpoint *endpoint = image_broker_endpoint(peer, visitor->listener);
-    if (endpoint != NULL && !peer->fenced) {
-        visitor->visit(visitor->ctx, endpoint->host);
-    }
-    return true;
-}
-
 void broker_each_peer_host(const struct broker *broker, void (*visit)(void *ctx, const char *host),
                            void *ctx)
 {
@@ -168,6 +152,11 @@ void broker_each_peer_host(const struct broker *broker, void (*visit)(void *ctx,
     FOR_EACH_ITEM(server, settings->bootstrap_servers) {
         visit(ctx, server->host);
     }
-    image_each_broker(broker->image, visit_broker_host,
-                      &(struct host_visitor){settings->inter_broker_listener, visit, ctx});
+    FOR_EACH_BROKER(peer, broker->image) {
+        const struct image_endpoint *endpoint =
+            image_broker_endpoint(peer, settings->inter_broker_listener);
+        if (endpoint != NULL && !peer->fenced) {
+            visit(ctx, endpoint->host);
+        }
+    }
 }

@@ -2,17 +2,10 @@
 
 #include "common/base/crc32c.h"
 
-static bool note_existence(void *ctx, UNUSED const struct image_configs *configs)
-{
-    *(bool *)ctx = true;
-    return false;
-}
-
 bool telemetry_subscriptions_exist(const struct image *image)
 {
-    bool exists = false;
-    image_each_configs_of(image, IMAGE_RESOURCE_CLIENT_METRICS, note_existence, &exists);
-    return exists;
+    struct image_iterator all = image_iterate_configs(image, IMAGE_RESOURCE_CLIENT_METRICS);
+    return image_next(&all) != NULL;
 }
 
 struct combination {
@@ -31,9 +24,8 @@ static const char *override_of(void *ctx, const char *name)
     return image_configs_value(((const struct combination *)ctx)->configs, name);
 }
 
-static bool add_subscription(void *ctx, const struct image_configs *configs)
+static void add_subscription(struct combination *all, const struct image_configs *configs)
 {
-    struct combination *all = ctx;
     struct subscription_settings one;
     all->configs = configs;
     if (subscription_settings_resolve(override_of, all, all->client, all->arena, &one)) {
@@ -43,7 +35,6 @@ static bool add_subscription(void *ctx, const struct image_configs *configs)
             all->has_all |= strcmp(one.metrics.items[i], "*") == 0;
         }
     }
-    return true;
 }
 
 /* Equals Kafka's id, unless Kafka's hash set lists several prefixes in another order. */
@@ -69,7 +60,9 @@ struct telemetry_subscription telemetry_subscription_of(const struct image *imag
                                                         struct arena *arena)
 {
     struct combination all = {client, arena, .interval_ms = SUBSCRIPTION_DEFAULT_INTERVAL_MS};
-    image_each_configs_of(image, IMAGE_RESOURCE_CLIENT_METRICS, add_subscription, &all);
+    FOR_EACH_CONFIGS(configs, image, IMAGE_RESOURCE_CLIENT_METRICS) {
+        add_subscription(&all, configs);
+    }
     const char **metrics = arena_array(arena, all.count + 1, sizeof *metrics);
     size_t count = 0;
     if (all.has_all) {

@@ -171,12 +171,11 @@ static void add_config(struct cluster_task *task, struct backup_cluster_topic *t
     }
 }
 
-static bool add_topic(void *ctx, const struct image_topic *topic)
+static void add_topic(struct cluster_task *task, const struct image_topic *topic)
 {
-    struct cluster_task *task = ctx;
     if (internal_topic_by_name(topic->name) != NULL || topic->partition_count == 0 ||
         strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) == 0) {
-        return true;
+        return;
     }
     const struct image_configs *configs =
         image_configs(task->image, IMAGE_RESOURCE_TOPIC, topic->name);
@@ -194,12 +193,10 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
     for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
         add_config(task, out, configs->items[i].key, configs->items[i].value);
     }
-    return true;
 }
 
-static bool add_held_topic(void *ctx, const struct stored_row *row)
+static void add_held_topic(struct cluster_task *task, const struct stored_row *row)
 {
-    struct cluster_task *task = ctx;
     struct arena *arena = &task->arena;
     struct held_topic topic;
     struct held_topic_state state;
@@ -221,26 +218,10 @@ static bool add_held_topic(void *ctx, const struct stored_row *row)
                        wire_str_dup(arena, config->value));
         }
     }
-    return true;
 }
 
-static bool add_acl(void *ctx, const struct image_entry *entry)
+static void add_quota(struct cluster_task *task, const struct image_entry *entry)
 {
-    struct backup_cluster *content = ctx;
-    content->acls.items[content->acls.count++] =
-        (struct backup_cluster_acl){.resource_type = entry->acl.resource_type,
-                                    .resource_name = wire_str(entry->acl.resource_name),
-                                    .pattern_type = entry->acl.pattern_type,
-                                    .principal = wire_str(entry->acl.principal),
-                                    .host = wire_str(entry->acl.host),
-                                    .operation = entry->acl.operation,
-                                    .permission_type = entry->acl.permission_type};
-    return true;
-}
-
-static bool add_quota(void *ctx, const struct image_entry *entry)
-{
-    struct cluster_task *task = ctx;
     struct backup_cluster_quota *out = &task->content.quotas.items[task->content.quotas.count++];
     out->key = wire_str(entry->quota.key);
     out->value = entry->quota.value;
@@ -250,7 +231,6 @@ static bool add_quota(void *ctx, const struct image_entry *entry)
         out->entity.items[out->entity.count].entity_name = wire_str(entry->quota.entity.name[i]);
         out->entity.count += entry->quota.entity.has[i];
     }
-    return true;
 }
 
 static void describe_cluster(struct cluster_task *task)
@@ -265,10 +245,25 @@ static void describe_cluster(struct cluster_task *task)
     ITEMS_RESERVE(&task->arena, out->acls, image_entry_count(image, IMAGE_ACL));
     ITEMS_RESERVE(&task->arena, out->quotas, image_entry_count(image, IMAGE_QUOTA));
     ITEMS_RESERVE(&task->arena, out->groups, HASH_COUNT(task->cluster->groups));
-    image_each_topic(image, add_topic, task);
-    stored_table_each(image, STORED_HELD_TOPICS, "", add_held_topic, task);
-    image_each_entry(image, IMAGE_ACL, add_acl, out);
-    image_each_entry(image, IMAGE_QUOTA, add_quota, task);
+    FOR_EACH_TOPIC(topic, image) {
+        add_topic(task, topic);
+    }
+    FOR_EACH_ROW(row, image, STORED_HELD_TOPICS, "") {
+        add_held_topic(task, row);
+    }
+    FOR_EACH_ENTRY(entry, image, IMAGE_ACL) {
+        out->acls.items[out->acls.count++] =
+            (struct backup_cluster_acl){.resource_type = entry->acl.resource_type,
+                                        .resource_name = wire_str(entry->acl.resource_name),
+                                        .pattern_type = entry->acl.pattern_type,
+                                        .principal = wire_str(entry->acl.principal),
+                                        .host = wire_str(entry->acl.host),
+                                        .operation = entry->acl.operation,
+                                        .permission_type = entry->acl.permission_type};
+    }
+    FOR_EACH_ENTRY(entry, image, IMAGE_QUOTA) {
+        add_quota(task, entry);
+    }
     HASH_FOREACH(group, task->cluster->groups) {
         out->groups.items[out->groups.count] = (struct backup_cluster_group){
             .group_id = {group->id, (int32_t)group->hh.keylen},
@@ -501,7 +496,7 @@ static void on_groups_listed(struct rpc_entry *entry, const struct client_result
     fetch_next_groups(cluster);
 }
 
-static bool list_groups_of(void *ctx, const struct image_broker *broker)
+static void list_groups_of(struct tier *tier, const struct image_broker *broker)
 {
     static const struct rpc_entry_type type = {WIRE_LIST_GROUPS,
                                                0,
@@ -510,13 +505,11 @@ static bool list_groups_of(void *ctx, const struct image_broker *broker)
                                                sizeof(struct rpc_entry),
                                                .build_request = build_group_request,
                                                .done = on_groups_listed};
-    struct tier *tier = ctx;
     if (!broker->fenced) {
         struct rpc_entry *entry = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
         entry->broker_id = broker->id;
         entry->ctx = tier->cluster;
     }
-    return true;
 }
 
 void cluster_description_review(struct tier *tier)
@@ -554,7 +547,9 @@ void cluster_description_review(struct tier *tier)
             struct uuid probe = env_random_uuid(tier->env);
             (void)get_group(cluster, wire_str(UUID_TEXT(&probe)));
         }
-        image_each_broker(image, list_groups_of, tier);
+        FOR_EACH_BROKER(broker, image) {
+            list_groups_of(tier, broker);
+        }
         fetch_next_groups(cluster);
     }
 }

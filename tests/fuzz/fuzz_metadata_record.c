@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/image_visitors.h"
 
 enum { CLONES_MAX = 16 };
 

@@ -4,6 +4,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/image_internal.h"
+#include "tests/support/image_visitors.h"
 
 struct compare {
     const struct image *other;
@@ -164,9 +165,8 @@ int32_t image_epoch(const struct image *image)
 
 bool image_delta_empty(const struct image_delta *delta)
 {
-    return delta->topic_count == 0 && delta->broker_count == 0 && delta->controller_count == 0 &&
-           delta->configs_count == 0 && delta->entry_count == 0 && !delta->features &&
-           !delta->producer_ids;
+    return delta->topic_count == 0 && delta->broker_count == 0 && delta->configs_count == 0 &&
+           delta->entry_count == 0 && !delta->features;
 }
 
 int32_t controller_epoch(const struct controller *controller)

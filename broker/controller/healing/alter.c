@@ -35,9 +35,8 @@ static bool can_receive(const struct alteration *self, int32_t id)
            !cordons_exclude_broker(self->image, broker) && !ids_contain(self->brokers, id);
 }
 
-static bool check_replication_factor(void *ctx, const struct image_topic *topic)
+static bool check_replication_factor(struct alteration *self, const struct image_topic *topic)
 {
-    struct alteration *self = ctx;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *partition = topic->partitions[i];
         if (partition == NULL || partition->replicas.count <= self->remaining_count) {
@@ -76,19 +75,22 @@ static void check_drain(struct alteration *self)
                "no broker would remain for new replicas; add a broker first");
     } else if (is_new && self->remaining_count < image_replica_count_bound(self->image)) {
         /* A cluster with enough partitions to make this slow has brokers to spare. */
-        image_each_topic(self->image, check_replication_factor, self);
+        FOR_EACH_TOPIC(topic, self->image) {
+            if (!check_replication_factor(self, topic)) {
+                break;
+            }
+        }
     }
 }
 
 /* Deletes a row that could block the requested goal, even if the move was that of a similar one. */
-static bool forget_cancelled_move(void *ctx, const struct stored_row *row)
+static void forget_cancelled_move(struct alteration *self, const struct stored_row *row)
 {
-    struct alteration *self = ctx;
     enum healing_trigger trigger = (enum healing_trigger)self->request->trigger;
     const struct image_partition *partition = row_find_partition(self->image, row->key);
     struct goal_id id;
     if (partition == NULL || !row_parse_goal_key(row->value, &id)) {
-        return true;
+        return;
     }
     bool is_obstacle =
         !trigger_vacates(trigger) &&
@@ -99,7 +101,6 @@ static bool forget_cancelled_move(void *ctx, const struct stored_row *row)
     if (is_obstacle) {
         stored_table_put(self->records, STORED_CANCELLED_MOVES, row->key, NULL);
     }
-    return true;
 }
 
 static void start_goal(struct alteration *self, int32_t broker_id)
@@ -275,7 +276,9 @@ void alter_self_healing_handle(struct controller *controller, struct api_call *c
     }
     if (request->operation == HEALING_START && !is_refused(&self)) {
         if (!self.only_changes_rate) {
-            stored_table_each(self.image, STORED_CANCELLED_MOVES, "", forget_cancelled_move, &self);
+            FOR_EACH_ROW(row, self.image, STORED_CANCELLED_MOVES, "") {
+                forget_cancelled_move(&self, row);
+            }
         }
         if (request->trigger == HEALING_DRAIN) {
             check_drain(&self);

@@ -33,9 +33,8 @@ void healing_brokers_free(struct healing *healing)
     }
 }
 
-static bool observe_disks(void *ctx, const struct image_broker *registration)
+static void observe_disks(struct healing *healing, const struct image_broker *registration)
 {
-    struct healing *healing = ctx;
     struct healing_broker *broker = healing_broker_of(healing, registration->id);
     const struct broker_usage *usage =
         disk_usage_of(&healing->controller->disk_usage, registration);
@@ -52,7 +51,6 @@ static bool observe_disks(void *ctx, const struct image_broker *registration)
     healing->has_full_disk |= is_full;
     fingerprint_add(healing, registration->epoch);
     fingerprint_add(healing, registration->log_dir_count);
-    return true;
 }
 
 static void observe_broker(struct healing *healing, struct healing_broker *broker,
@@ -113,7 +111,9 @@ void healing_brokers_observe(struct healing *healing)
     int64_t elapsed_ms = MIN(now_ms - healing->observed_ms, (int64_t)2 * STEP_INTERVAL_MS);
     healing->observed_ms = now_ms;
     healing->has_full_disk = healing->awaits_count = false;
-    image_each_broker(image, observe_disks, healing);
+    FOR_EACH_BROKER(registration, image) {
+        observe_disks(healing, registration);
+    }
     int32_t failed_count = 0;
     int64_t usable_count = 0;
     int64_t replica_count = 0;

@@ -119,15 +119,6 @@ static void add_moves(struct healing *healing, struct api_call *call)
     }
 }
 
-static bool add_maintenance(void *ctx, const struct stored_row *row)
-{
-    struct describe_self_healing_response *response = ctx;
-    response->maintenance.items[response->maintenance.count++] =
-        (struct describe_self_healing_response_maintenance){
-            .broker_id = row_parse_broker_key(row->key), .since_ms = strtoll(row->value, NULL, 10)};
-    return true;
-}
-
 void describe_self_healing_handle(struct controller *controller, struct api_call *call,
                                   struct record_list *records)
 {
@@ -163,7 +154,12 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     }
     add_moves(healing, call);
     ALLOCATE(response->maintenance, stored_table_count(controller->image, STORED_MAINTENANCE));
-    stored_table_each(controller->image, STORED_MAINTENANCE, "", add_maintenance, response);
+    FOR_EACH_ROW(row, controller->image, STORED_MAINTENANCE, "") {
+        response->maintenance.items[response->maintenance.count++] =
+            (struct describe_self_healing_response_maintenance){
+                .broker_id = row_parse_broker_key(row->key),
+                .since_ms = strtoll(row->value, NULL, 10)};
+    }
     size_t count = MIN(healing->decision_count, HEALING_MAX_DECISIONS);
     ALLOCATE(response->decisions, count);
     for (size_t i = healing->decision_count - count; i < healing->decision_count; i++) {

@@ -68,13 +68,14 @@ static enum cause find_cause(struct healing *healing, struct goal_id id)
 }
 
 /* A row with an unknown key may be that of a later release, and is left alone. */
-static bool add_stored_goal(void *ctx, const struct stored_row *row)
+static void add_stored_goals(struct healing *healing, enum stored_table table)
 {
-    struct goal_id id = {HEALING_DRAIN, row_parse_broker_key(row->key)};
-    if (id.broker_id != NO_BROKER || row_parse_goal_key(row->key, &id)) {
-        goal_of(ctx, id);
+    FOR_EACH_ROW(row, healing->controller->image, table, "") {
+        struct goal_id id = {HEALING_DRAIN, row_parse_broker_key(row->key)};
+        if (id.broker_id != NO_BROKER || row_parse_goal_key(row->key, &id)) {
+            goal_of(healing, id);
+        }
     }
-    return true;
 }
 
 static void add_caused_goal(struct healing *healing, struct goal_id id)
@@ -117,8 +118,8 @@ static void load_goal(struct healing *healing, struct goal *goal)
 
 void goals_load(struct healing *healing)
 {
-    stored_table_each(healing->controller->image, STORED_DRAINS, "", add_stored_goal, healing);
-    stored_table_each(healing->controller->image, STORED_INTENTS, "", add_stored_goal, healing);
+    add_stored_goals(healing, STORED_DRAINS);
+    add_stored_goals(healing, STORED_INTENTS);
     LIST_FOREACH(node, &healing->moves) {
         goal_of(healing, CONTAINER_OF(node, struct move, node)->goal);
     }

@@ -48,27 +48,22 @@ void moves_free(struct healing *healing)
     }
 }
 
-static bool load_move(void *ctx, const struct stored_row *stored)
-{
-    struct healing *healing = ctx;
-    struct owned_move row;
-    struct goal_id goal;
-    struct row_key key = {""};
-    if (owned_move_parse(stored, &row)) {
-        snprintf(key.text, sizeof key.text, "%s:%" PRId32, row.trigger, row.broker_id);
-    }
-    if (row_parse_goal_key(key.text, &goal)) {
-        add_move(healing, &row, goal);
-    } else {
-        stored_table_put(&healing->records, STORED_MOVES, stored->key, NULL);
-    }
-    return true;
-}
-
 void moves_load(struct healing *healing)
 {
     ASSERT(list_empty(&healing->moves));
-    stored_table_each(healing->controller->image, STORED_MOVES, "", load_move, healing);
+    FOR_EACH_ROW(stored, healing->controller->image, STORED_MOVES, "") {
+        struct owned_move row;
+        struct goal_id goal;
+        struct row_key key = {""};
+        if (owned_move_parse(stored, &row)) {
+            snprintf(key.text, sizeof key.text, "%s:%" PRId32, row.trigger, row.broker_id);
+        }
+        if (row_parse_goal_key(key.text, &goal)) {
+            add_move(healing, &row, goal);
+        } else {
+            stored_table_put(&healing->records, STORED_MOVES, stored->key, NULL);
+        }
+    }
 }
 
 const struct image_partition *move_running_partition(const struct image *image,

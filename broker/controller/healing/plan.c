@@ -93,9 +93,8 @@ static struct placement_replica load_replica(struct plan_job *job,
                                       .removing = ids_contain(partition->removing, id)};
 }
 
-static bool load_topic(void *ctx, const struct image_topic *topic)
+static void load_topic(struct plan_job *job, const struct image_topic *topic)
 {
-    struct plan_job *job = ctx;
     int first = job->cluster.partition_count;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *partition = topic->partitions[i];
@@ -124,7 +123,6 @@ static bool load_topic(void *ctx, const struct image_topic *topic)
             .replicas = replicas,
             .replica_count = count};
     }
-    return true;
 }
 
 static void load_cluster(struct plan_job *job)
@@ -135,7 +133,9 @@ static void load_cluster(struct plan_job *job)
     replica_sizes_sort(&job->sizes);
     replica_sizes_sort(&job->balanced);
 
-    image_each_topic(job->image, load_topic, job);
+    FOR_EACH_TOPIC(topic, job->image) {
+        load_topic(job, topic);
+    }
     replica_sizes_free(&job->previous_sizes);
     struct placement_broker *brokers =
         arena_array(&job->scratch, HASH_COUNT(job->brokers), sizeof *brokers);
@@ -437,9 +437,8 @@ static void release_job(void *ctx)
     arena_free(&job->arena);
 }
 
-static bool add_broker(void *ctx, const struct image_broker *registration)
+static void add_broker(struct plan_job *job, const struct image_broker *registration)
 {
-    struct plan_job *job = ctx;
     const struct healing_broker *observed = healing_broker_of(job->healing, registration->id);
     const struct broker_usage *usage =
         disk_usage_of(&job->healing->controller->disk_usage, registration);
@@ -472,7 +471,6 @@ static bool add_broker(void *ctx, const struct image_broker *registration)
         broker->input.dirs = dirs;
         broker->input.dir_count = usage->dir_count;
     }
-    return true;
 }
 
 static bool needs_plan(const struct healing *healing, const struct goal *goal)
@@ -505,7 +503,9 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
     }
     job->cluster.threshold_percent = healing->config.disk_threshold_percent;
     job->cluster.reserve_percent = PLACEMENT_RESERVE_PERCENT;
-    image_each_broker(job->image, add_broker, job);
+    FOR_EACH_BROKER(registration, job->image) {
+        add_broker(job, registration);
+    }
     job->goals = arena_array(&job->arena, HASH_COUNT(healing->goals) + 1, sizeof *job->goals);
     for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
         if (needs_plan(healing, goal)) {

@@ -128,45 +128,31 @@ const struct image_partition *row_find_partition(const struct image *image, cons
                : NULL;
 }
 
-struct sweep {
-    struct healing *healing;
-    int rows_left;
-};
-
-static bool sweep_cancelled_move(void *ctx, const struct stored_row *row)
-{
-    struct sweep *sweep = ctx;
-    struct healing *healing = sweep->healing;
-    const struct image *image = healing->controller->image;
-    if (sweep->rows_left-- == 0) {
-        snprintf(healing->sweep_from.text, sizeof healing->sweep_from.text, "%s", row->key);
-        return false;
-    }
-    struct goal_id goal;
-    struct goal_row goal_row;
-    if (row_find_partition(image, row->key) == NULL || !row_parse_goal_key(row->value, &goal) ||
-        (trigger_vacates(goal.trigger) &&
-         (!row_read_goal(image, goal, &goal_row) || goal_row.status == GOAL_DONE))) {
-        stored_table_put(&healing->records, STORED_CANCELLED_MOVES, row->key, NULL);
-    }
-    return true;
-}
-
-static bool sweep_maintenance(void *ctx, const struct stored_row *row)
-{
-    struct healing *healing = ctx;
-    if (image_broker(healing->controller->image, row_parse_broker_key(row->key)) == NULL) {
-        stored_table_put(&healing->records, STORED_MAINTENANCE, row->key, NULL);
-    }
-    return healing->records.count < STEP_RECORDS_MAX;
-}
-
 void rows_sweep(struct healing *healing)
 {
     const struct image *image = healing->controller->image;
+    int rows_left = SWEEP_ROWS_MAX;
     struct owned_move_key from = healing->sweep_from;
     healing->sweep_from.text[0] = '\0';
-    stored_table_each(image, STORED_CANCELLED_MOVES, from.text, sweep_cancelled_move,
-                      &(struct sweep){healing, SWEEP_ROWS_MAX});
-    stored_table_each(image, STORED_MAINTENANCE, "", sweep_maintenance, healing);
+    FOR_EACH_ROW(row, image, STORED_CANCELLED_MOVES, from.text) {
+        if (rows_left-- == 0) {
+            snprintf(healing->sweep_from.text, sizeof healing->sweep_from.text, "%s", row->key);
+            break;
+        }
+        struct goal_id goal;
+        struct goal_row goal_row;
+        if (row_find_partition(image, row->key) == NULL || !row_parse_goal_key(row->value, &goal) ||
+            (trigger_vacates(goal.trigger) &&
+             (!row_read_goal(image, goal, &goal_row) || goal_row.status == GOAL_DONE))) {
+            stored_table_put(&healing->records, STORED_CANCELLED_MOVES, row->key, NULL);
+        }
+    }
+    FOR_EACH_ROW(row, image, STORED_MAINTENANCE, "") {
+        if (image_broker(image, row_parse_broker_key(row->key)) == NULL) {
+            stored_table_put(&healing->records, STORED_MAINTENANCE, row->key, NULL);
+        }
+        if (healing->records.count >= STEP_RECORDS_MAX) {
+            break;
+        }
+    }
 }

@@ -23,13 +23,6 @@ struct held_markers {
     bool is_dirty; /* The log still lists a marker that was written, or whose topic was purged. */
 };
 
-static bool add_deletion(void *ctx, const struct stored_row *row)
-{
-    struct txn_deletions *all = ctx;
-    all->count += held_topic_parse(row, &all->arena, &all->items[all->count]);
-    return true;
-}
-
 static const struct txn_deletions *list_deletions(struct transactions *service)
 {
     struct txn_deletions *all = &service->deletions;
@@ -38,7 +31,9 @@ static const struct txn_deletions *list_deletions(struct transactions *service)
         arena_free(&all->arena);
         *all = (struct txn_deletions){.row_count = row_count};
         ITEMS_RESERVE(&all->arena, *all, row_count);
-        stored_table_each(service->image, STORED_HELD_TOPICS, "", add_deletion, all);
+        FOR_EACH_ROW(row, service->image, STORED_HELD_TOPICS, "") {
+            all->count += held_topic_parse(row, &all->arena, &all->items[all->count]);
+        }
         ARRAY_SORT(all->items, all->count, held_topic_compare_age);
     }
     return all;

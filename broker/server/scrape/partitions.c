@@ -127,20 +127,14 @@ static void add_partition(struct scrape *scrape, const struct image_partition *p
     add_sample(scrape, METRIC_LOG_END, log_end(log));
 }
 
-static bool take_first(void *ctx, const struct image_topic *topic)
-{
-    *(const struct image_topic **)ctx = topic;
-    return false;
-}
-
 /* Returns false if there is no further topic. */
 static bool begin_next_topic(struct scrape *scrape)
 {
     struct partition_position *at = &scrape->partitions;
-    const struct image_topic *topic = NULL;
     bytes_printf(&at->topic_name, "\x01"); /* This gives the smallest string after the name. */
-    image_each_topic_from(scrape->broker->image, (const char *)at->topic_name.data, take_first,
-                          &topic);
+    struct image_iterator topics =
+        image_iterate_topics(scrape->broker->image, (const char *)at->topic_name.data);
+    const struct image_topic *topic = image_next(&topics);
     if (topic == NULL) {
         return false;
     }
@@ -158,13 +152,6 @@ static bool begin_next_topic(struct scrape *scrape)
                          traffic[COUNTER_FAILED_PRODUCE_REQUESTS])) {
         scrape_add_traffic(scrape, at->labels, traffic);
     }
-    return true;
-}
-
-static bool count_broker(void *ctx, const struct image_broker *broker)
-{
-    struct scrape *scrape = ctx;
-    scrape->totals[broker->fenced ? METRIC_FENCED_BROKERS : METRIC_ACTIVE_BROKERS]++;
     return true;
 }
 
@@ -196,7 +183,9 @@ bool scrape_partitions(struct scrape *scrape)
                     scrape->totals[METRIC_MAX_FETCHER_LAG]);
     }
     if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
-        image_each_broker(broker->image, count_broker, scrape);
+        FOR_EACH_BROKER(peer, broker->image) {
+            scrape->totals[peer->fenced ? METRIC_FENCED_BROKERS : METRIC_ACTIVE_BROKERS]++;
+        }
         scrape->totals[METRIC_DELEGATION_TOKENS] =
             (int64_t)image_entry_count(broker->image, IMAGE_TOKEN);
         scrape_add_totals(scrape, METRIC_ACTIVE_BROKERS, METRIC_IMBALANCED_PARTITIONS);

@@ -21,6 +21,7 @@
 #include "tests/sim/env/sim.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/placement/cluster_fixture.h"
+#include "tests/support/image_visitors.h"
 
 enum {
     PARTITIONS = 333334,

@@ -20,6 +20,7 @@
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/support/image_visitors.h"
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
 

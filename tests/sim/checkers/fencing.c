@@ -13,6 +13,7 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
+#include "tests/support/image_visitors.h"
 
 /* A node with peers runs at least once in each ping interval, unless it is stalled. */
 enum { STALL_MIN_MS = 2 * CONTROLLER_PING_INTERVAL_MS };

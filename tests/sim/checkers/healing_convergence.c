@@ -14,6 +14,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/workloads/healing.h"
+#include "tests/support/image_visitors.h"
 
 struct census {
     struct simulation *run;

@@ -23,6 +23,7 @@
 #include "common/base/mem.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/image_visitors.h"
 
 enum { MOVES_PER_REPLICA_MAX = 3, FULL_PERCENT = 95, POLL_US = 20000 };
 enum { DRIFT_PERCENT = 15, BURST_US = 500000, STALLED_US = 50000000 };

@@ -4,6 +4,7 @@
  * A server that has lost a disk, a segment file or unsynced writes is exempt until it has caught
  * up. */
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/support/image_visitors.h"
 
 static bool contains(struct image_ids ids, int32_t id)
 {

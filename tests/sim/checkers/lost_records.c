@@ -16,6 +16,7 @@
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/support/image_visitors.h"
 
 enum { POLL_US = 20000, REPAIR_US = 30000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
 

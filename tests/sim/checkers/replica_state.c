@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/statistics.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/support/image_visitors.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 

@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/workloads/healing.h"
+#include "tests/support/image_visitors.h"
 
 enum { WARM_UP_MS = 2000, GAP_MAX_MS = 5000, EXTRA_MS = 6000, POLL_MS = 200 };
 enum { QUORUM_PATIENCE_MS = 12000, RETURN_PERCENT = 15, NEARLY_FULL_PERCENT = 90 };

@@ -10,6 +10,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "common/base/mem.h"
 #include "tests/sim/workloads/healing.h"
+#include "tests/support/image_visitors.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 600, LISTED_MOVES = 20, ACTIVE_PERCENT = 75 };
 enum { SETTLE_US = 1500000, RETRY_US = 5000000 };
@@ -279,7 +280,6 @@ static void remove_obstacle(struct healing_operator *self)
         alter(self, HEALING_END_MAINTENANCE, 0, report->maintenance.items[0].broker_id);
     }
     for (int32_t id = 1; id <= run->broker_count; id++) {
-
         if (__builtin_popcount(usable_brokers(run)) < run->replicas &&
             !server_is_absent(&run->servers[id - 1]) && !healing_is_broker_usable(run, id)) {
             alter(self, HEALING_CANCEL, HEALING_DRAIN, id); /* The workloads need the broker. */

@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/workloads/tiering.h"
+#include "tests/support/image_visitors.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, PATIENCE_US = 5000000, UNCLEAN = 1 };
 

@@ -21,6 +21,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
+#include "tests/support/image_visitors.h"
 
 enum { TIMEOUT_MS = 1500, THINK_MS = 80, PARTITIONS = 2, RECORDS_MAX = 200, GENERATIONS_MAX = 64 };
 enum { OFFSETS_PER_GENERATION = 1000000, TXNS_MAX = 1000, TXN_TIMEOUT_MS = 5000 };

@@ -4,6 +4,7 @@
 #include "tests/support/rng.h"
 #include "tests/unit/controller/durability_checker.h"
 #include "tests/unit/metadata/record_builders.h"
+#include "tests/support/image_visitors.h"
 
 enum { STEPS = 400, SEEDS = 200, HELD = 6 };
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/metadata/image_slices.h"
+#include "tests/support/image_visitors.h"
 
 enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LOWEST_PSEUDO_ID = -4 };
 

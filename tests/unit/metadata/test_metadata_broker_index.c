@@ -10,6 +10,7 @@
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
+#include "tests/support/image_visitors.h"
 
 enum { BROKERS = 6, TOPICS = 5, PARTITIONS = 1300, STEPS = 3000, CLONES = 8 };
 

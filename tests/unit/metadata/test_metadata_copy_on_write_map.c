@@ -70,9 +70,8 @@ struct order {
     const struct pmap *map;
 };
 
-static bool check_order(void *ctx, struct pmap_value *value)
+static void check_order(struct order *order, struct pmap_value *value)
 {
-    struct order *order = ctx;
     int64_t n = ((struct number *)value)->number;
     struct key key = key_of((int)(n % KEYS));
     if (order->any) {
@@ -83,7 +82,6 @@ static bool check_order(void *ctx, struct pmap_value *value)
     order->any = true;
     order->last = key;
     order->count++;
-    return true;
 }
 
 static void check(const struct pmap *map, const struct model *model)
@@ -95,7 +93,10 @@ static void check(const struct pmap *map, const struct model *model)
     }
     assert_int_equal(map->count, count);
     struct order order = {.map = map};
-    pmap_each(map, (struct pmap_key){NULL, 0}, check_order, &order);
+    struct pmap_iterator all = pmap_iterate(map, (struct pmap_key){NULL, 0});
+    for (struct pmap_value *value; (value = pmap_next(&all)) != NULL;) {
+        check_order(&order, value);
+    }
     assert_int_equal(order.count, count);
 }
 

@@ -13,6 +13,7 @@
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/image_visitors.h"
 
 static int64_t next_offset;
 

@@ -236,7 +236,7 @@ static void delta_between_images_lists_all_changes(void **state)
     assert_false(entry_of(&delta, id_of(2)).created);
     assert_int_equal(entry_of(&delta, id_of(2)).partition_count, 1);
     assert_int_equal(entry_of(&delta, id_of(33)).partition_count, 1);
-    assert_true(delta.features && delta.producer_ids);
+    assert_true(delta.features);
     assert_int_equal(delta.broker_count, 2);
     image_delta_clear(&delta);
 
@@ -245,7 +245,6 @@ static void delta_between_images_lists_all_changes(void **state)
     assert_int_equal(delta.topic_count, 4);
     assert_true(entry_of(&delta, id_of(0)).deleted);
     assert_int_equal(delta.broker_count, 2);
-    assert_int_equal(delta.controller_count, 1);
     assert_int_equal(delta.configs_count, 2);
     image_delta_clear(&delta);
 

@@ -88,26 +88,20 @@ static void on_matched(struct coordinator_call *call, const struct pattern_match
     run_heartbeat(call);
 }
 
-static bool add_if_visible(void *ctx, const struct image_topic *topic)
-{
-    struct resolution *r = ctx;
-    if (scheduler_turn_is_over(r->service->env)) {
-        bytes_append(&r->next_topic, topic->name, strlen(topic->name) + 1);
-        return false;
-    }
-    if (r->call->may_describe_topic(r->call, wire_str(topic->name))) {
-        pattern_match_add(r->input, wire_str(topic->name));
-    }
-    return true;
-}
-
 static void list_topics(struct coordinator_call *call)
 {
     struct resolution *r = call->state;
     struct bytes from = r->next_topic;
     r->next_topic = (struct bytes){0};
-    image_each_topic_from(r->service->image, from.size > 0 ? (const char *)from.data : "",
-                          add_if_visible, r);
+    FOR_EACH_TOPIC_FROM(topic, r->service->image, from.size > 0 ? (const char *)from.data : "") {
+        if (scheduler_turn_is_over(r->service->env)) {
+            bytes_append(&r->next_topic, topic->name, strlen(topic->name) + 1);
+            break;
+        }
+        if (r->call->may_describe_topic(r->call, wire_str(topic->name))) {
+            pattern_match_add(r->input, wire_str(topic->name));
+        }
+    }
     bytes_free(&from);
     if (r->next_topic.size > 0) {
         coordinator_call_yield(call, r->service->env, list_topics);
