@@ -518,93 +518,52 @@ static void alter_resources(struct controller *controller, struct api_call *call
     }
 }
 
-static void reject_resources(const struct resource *resources, int32_t count, int16_t error,
-                             const char *message)
-{
-    for (int32_t i = 0; i < count; i++) {
-        *resources[i].error_code = error;
-        *resources[i].error_message = wire_str(message);
+/* Defines the handlers of one of the two APIs. Its prepare function allocates the per-resource
+ * results of the response, and converts the request to an array of `struct resource`. The
+ * expression `config_operation` gives the operation of each `config`. */
+#define DEFINE_CONFIG_HANDLERS(api, config_operation)                                              \
+    static struct resource *api##_prepare(struct api_call *call)                                   \
+    {                                                                                              \
+        const struct api##_request *request = call->request;                                       \
+        struct api##_response *response = call->response;                                          \
+        size_t capacity = (size_t)request->resources.count + 1;                                    \
+        struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);        \
+        __auto_type results =                                                                      \
+            ITEMS_NEW(call->arena, response->responses, request->resources.count);                 \
+        for (int32_t i = 0; i < request->resources.count; i++) {                                   \
+            const struct api##_request_resource *item = &request->resources.items[i];              \
+            struct entry *entries =                                                                \
+                arena_array(call->arena, (size_t)item->configs.count + 1, sizeof *entries);        \
+            for (int32_t k = 0; k < item->configs.count; k++) {                                    \
+                __auto_type config = &item->configs.items[k];                                      \
+                entries[k] = (struct entry){config->name, config_operation, config->value};        \
+            }                                                                                      \
+            results[i].resource_type = item->resource_type;                                        \
+            results[i].resource_name = item->resource_name;                                        \
+            resources[i] = (struct resource){                                                      \
+                item->resource_type,    item->resource_name,       entries, item->configs.count,   \
+                &results[i].error_code, &results[i].error_message, 0};                             \
+        }                                                                                          \
+        return resources;                                                                          \
+    }                                                                                              \
+                                                                                                   \
+    void api##_reject(struct api_call *call, int16_t error, const char *message)                   \
+    {                                                                                              \
+        const struct api##_request *request = call->request;                                       \
+        const struct resource *resources = api##_prepare(call);                                    \
+        FOR_EACH(resource, resources, request->resources.count) {                                  \
+            *resource->error_code = error;                                                         \
+            *resource->error_message = wire_str(message);                                          \
+        }                                                                                          \
+    }                                                                                              \
+                                                                                                   \
+    void api##_handle(struct controller *controller, struct api_call *call,                        \
+                      struct record_list *records)                                                 \
+    {                                                                                              \
+        const struct api##_request *request = call->request;                                       \
+        alter_resources(controller, call, api##_prepare, request->resources.count,                 \
+                        request->validate_only, records);                                          \
     }
-}
 
-/* Allocates the per-resource results of an IncrementalAlterConfigs response, and converts the
- * request to an array of `struct resource`, which is shared with AlterConfigs. */
-static struct resource *prepare_incremental(struct api_call *call)
-{
-    const struct incremental_alter_configs_request *request = call->request;
-    struct incremental_alter_configs_response *response = call->response;
-    size_t capacity = (size_t)request->resources.count + 1;
-    struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
-    __auto_type results = ITEMS_NEW(call->arena, response->responses, request->resources.count);
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        const struct incremental_alter_configs_request_resource *item =
-            &request->resources.items[i];
-        struct entry *entries =
-            arena_array(call->arena, (size_t)item->configs.count + 1, sizeof *entries);
-        for (int32_t k = 0; k < item->configs.count; k++) {
-            entries[k] = (struct entry){item->configs.items[k].name,
-                                        (enum operation)item->configs.items[k].config_operation,
-                                        item->configs.items[k].value};
-        }
-        results[i].resource_type = item->resource_type;
-        results[i].resource_name = item->resource_name;
-        resources[i] = (struct resource){
-            item->resource_type,    item->resource_name,       entries, item->configs.count,
-            &results[i].error_code, &results[i].error_message, 0};
-    }
-    return resources;
-}
-
-void incremental_alter_configs_reject(struct api_call *call, int16_t error, const char *message)
-{
-    const struct incremental_alter_configs_request *request = call->request;
-    reject_resources(prepare_incremental(call), request->resources.count, error, message);
-}
-
-void incremental_alter_configs_handle(struct controller *controller, struct api_call *call,
-                                      struct record_list *records)
-{
-    const struct incremental_alter_configs_request *request = call->request;
-    alter_resources(controller, call, prepare_incremental, request->resources.count,
-                    request->validate_only, records);
-}
-
-/* Allocates the per-resource results of an AlterConfigs response, and converts the request to an
- * array of `struct resource` in which every operation is SET. */
-static struct resource *prepare_legacy(struct api_call *call)
-{
-    const struct alter_configs_request *request = call->request;
-    struct alter_configs_response *response = call->response;
-    size_t capacity = (size_t)request->resources.count + 1;
-    struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
-    __auto_type results = ITEMS_NEW(call->arena, response->responses, request->resources.count);
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        const struct alter_configs_request_resource *item = &request->resources.items[i];
-        struct entry *entries =
-            arena_array(call->arena, (size_t)item->configs.count + 1, sizeof *entries);
-        for (int32_t k = 0; k < item->configs.count; k++) {
-            entries[k] =
-                (struct entry){item->configs.items[k].name, SET, item->configs.items[k].value};
-        }
-        results[i].resource_type = item->resource_type;
-        results[i].resource_name = item->resource_name;
-        resources[i] = (struct resource){
-            item->resource_type,    item->resource_name,       entries, item->configs.count,
-            &results[i].error_code, &results[i].error_message, 0};
-    }
-    return resources;
-}
-
-void alter_configs_reject(struct api_call *call, int16_t error, const char *message)
-{
-    const struct alter_configs_request *request = call->request;
-    reject_resources(prepare_legacy(call), request->resources.count, error, message);
-}
-
-void alter_configs_handle(struct controller *controller, struct api_call *call,
-                          struct record_list *records)
-{
-    const struct alter_configs_request *request = call->request;
-    alter_resources(controller, call, prepare_legacy, request->resources.count,
-                    request->validate_only, records);
-}
+DEFINE_CONFIG_HANDLERS(incremental_alter_configs, (enum operation)config->config_operation)
+DEFINE_CONFIG_HANDLERS(alter_configs, SET)

@@ -47,11 +47,8 @@ void add_config_record(struct record_list *records, enum image_resource type, st
                        struct wire_str key, struct wire_str value)
 {
     ASSERT(key.size > 0 && name.size >= 0);
-    WIRE_MESSAGE(config_record, record);
-    record.resource_type = (int8_t)type;
-    record.resource_name = name;
-    record.name = key;
-    record.value = value;
+    struct config_record record = {
+        .resource_type = (int8_t)type, .resource_name = name, .name = key, .value = value};
     record_list_add(records, RECORD_CONFIG, 0, &record);
 }
 

@@ -31,24 +31,6 @@ struct assignment {
 
 DEFINE_REJECT_CODE(assign_replicas_to_dirs)
 
-static void put_directory(struct assignment *assignment, const struct image_topic *topic,
-                          const struct image_partition *partition, int32_t index)
-{
-    ASSERT(index >= 0 && index < partition->replicas.count);
-    WIRE_MESSAGE(partition_change_record, record);
-    record.partition_id = partition->partition;
-    record.topic_id = topic->id;
-    size_t count = (size_t)partition->replicas.count;
-    LOCAL_ARENA(arena);
-    struct uuid *directories =
-        arena_dup(&arena, partition->directories, count * sizeof *directories);
-    directories[index] = *assignment->directory;
-    record.directories.items = directories;
-    record.directories.count = partition->replicas.count;
-    record_list_add(assignment->records, RECORD_PARTITION_CHANGE,
-                    image_partition_record_version(assignment->controller->image), &record);
-}
-
 /* Returns true if assigning a new log directory to this replica could make it the leader with an
  * empty log. This happens when a replicated partition has no leader, and the broker is electable
  * but has lost the directory that held the data.
@@ -68,58 +50,51 @@ static bool would_lead_with_empty_log(const struct assignment *assignment,
            !image_has_directory(assignment->broker, directory);
 }
 
-/* Returns a copy of the partition with the newly assigned directory. */
-static struct image_partition with_new_directory(const struct assignment *assignment,
-                                                 const struct image_partition *partition,
-                                                 int32_t index, struct arena *arena)
-{
-    size_t count = (size_t)partition->replicas.count;
-    struct uuid *directories =
-        arena_dup(arena, partition->directories, count * sizeof *directories);
-    struct image_partition placed = *partition;
-    directories[index] = *assignment->directory;
-    placed.directories = directories;
-    return placed;
-}
-
-/* Retries the election of a leaderless partition, since the new directory may make the broker
- * electable. */
-static void retry_election(struct assignment *assignment, const struct image_topic *topic,
-                           const struct image_partition *partition, int32_t index)
+static void move_replica(struct assignment *assignment, const struct image_topic *topic,
+                         const struct image_partition *partition, int32_t index)
 {
     LOCAL_ARENA(arena);
-    struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
-    struct partition_change change =
-        partition_change_of(assignment->controller, topic, &placed, &arena,
-                            "a replica was assigned to an online log directory");
-    struct image_partition after;
-    (void)partition_change_add(&change, assignment->records, &after);
-}
-
-/* Removes the broker from the ISR because its replica is in an offline directory. */
-static void remove_from_isr(struct assignment *assignment, const struct image_topic *topic,
-                            const struct image_partition *partition, int32_t index)
-{
     struct controller *controller = assignment->controller;
-    LOCAL_ARENA(arena);
-    struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
-    struct partition_change change = partition_change_of(
-        controller, topic, &placed, &arena, "a replica is in an offline log directory");
-    partition_change_exclude(&change, assignment->broker->id);
-    struct image_partition after;
-    (void)partition_change_add(&change, assignment->records, &after);
-}
-
-/* Removes the broker from the ELR (KIP-966) because its replica restarts empty in a new
- * directory. */
-static void remove_from_elr(struct assignment *assignment, const struct image_topic *topic,
-                            const struct image_partition *partition)
-{
-    LOCAL_ARENA(arena);
-    struct partition_change change =
-        partition_change_of(assignment->controller, topic, partition, &arena,
-                            "a replica restarts empty in another log directory");
-    change.unclean = assignment->broker->id;
+    int32_t id = assignment->broker->id;
+    const struct uuid *previous = &partition->directories[index];
+    struct uuid *directories = arena_dup(&arena, partition->directories,
+                                         (size_t)partition->replicas.count * sizeof *directories);
+    directories[index] = *assignment->directory;
+    struct image_partition placed = *partition; /* a copy with the newly assigned directory */
+    placed.directories = directories;
+    if (!uuid_equal(previous, assignment->directory)) {
+        WIRE_MESSAGE(partition_change_record, record);
+        record.partition_id = partition->partition;
+        record.topic_id = topic->id;
+        record.directories.items = directories;
+        record.directories.count = partition->replicas.count;
+        record_list_add(assignment->records, RECORD_PARTITION_CHANGE,
+                        image_partition_record_version(controller->image), &record);
+        assignment->assigned++;
+    }
+    struct partition_change change;
+    if (!assignment->online &&
+        (ids_contain(partition->isr, id) || ids_contain(partition->elr, id))) {
+        /* Removes the broker from the ISR because its replica is in an offline directory. */
+        change = partition_change_of(controller, topic, &placed, &arena,
+                                     "a replica is in an offline log directory");
+        partition_change_exclude(&change, id);
+    } else if (assignment->online && partition->leader == NO_BROKER) {
+        /* Retries the election of a leaderless partition, since the new directory may make the
+         * broker electable. */
+        change = partition_change_of(controller, topic, &placed, &arena,
+                                     "a replica was assigned to an online log directory");
+    } else if (assignment->online && ids_contain(partition->elr, id) &&
+               !held_directory_is_unconfirmed(previous) &&
+               !image_has_directory(assignment->broker, previous)) {
+        /* Removes the broker from the ELR (KIP-966) because its replica restarts empty in a new
+         * directory. */
+        change = partition_change_of(controller, topic, partition, &arena,
+                                     "a replica restarts empty in another log directory");
+        change.unclean = id;
+    } else {
+        return;
+    }
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
 }
@@ -144,20 +119,7 @@ static int16_t assign(struct assignment *assignment, const struct image_topic *t
     if (assignment->online && would_lead_with_empty_log(assignment, partition, index)) {
         return KAFKA_KAFKA_STORAGE_ERROR;
     }
-    if (!uuid_equal(&partition->directories[index], assignment->directory)) {
-        put_directory(assignment, topic, partition, index);
-        assignment->assigned++;
-    }
-    if (!assignment->online && (ids_contain(partition->isr, assignment->broker->id) ||
-                                ids_contain(partition->elr, assignment->broker->id))) {
-        remove_from_isr(assignment, topic, partition, index);
-    } else if (assignment->online && partition->leader == NO_BROKER) {
-        retry_election(assignment, topic, partition, index);
-    } else if (assignment->online && ids_contain(partition->elr, assignment->broker->id) &&
-               !held_directory_is_unconfirmed(&partition->directories[index]) &&
-               !image_has_directory(assignment->broker, &partition->directories[index])) {
-        remove_from_elr(assignment, topic, partition);
-    }
+    move_replica(assignment, topic, partition, index);
     return 0;
 }
 

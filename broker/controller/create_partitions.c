@@ -27,13 +27,11 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
                       " are cordoned; uncordon one, or choose another broker",
                 replicas[i]);
         }
-        for (int32_t k = 0; k < i; k++) {
-            if (replicas[k] == replicas[i]) {
-                return ERR_FAIL(text, false,
-                                "broker %" PRId32
-                                " appears more than once in a partition's replica assignment",
-                                replicas[i]);
-            }
+        if (ids_contain((struct image_ids){replicas, i}, replicas[i])) {
+            return ERR_FAIL(text, false,
+                            "broker %" PRId32
+                            " appears more than once in a partition's replica assignment",
+                            replicas[i]);
         }
     }
     if (replication_factor > 0 && count != replication_factor) {

@@ -61,8 +61,7 @@ static bool is_valid(const struct requested_topic *requested)
 static const struct image_topic *find_topic(const struct controller *controller,
                                             const struct requested_topic *requested)
 {
-    return requested->name.size >= 0 ? image_topic_by_text(controller->image, requested->name.data,
-                                                           (size_t)requested->name.size)
+    return requested->name.size >= 0 ? topic_lookup(controller->image, requested->name)
                                      : image_topic_by_id(controller->image, &requested->id);
 }
 

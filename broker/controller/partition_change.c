@@ -285,19 +285,11 @@ static bool directories_differ(const struct partition_change *change,
     return differ;
 }
 
-static int32_t *copy_of(struct arena *arena, struct image_ids ids)
-{
-    int32_t *copy = arena_array(arena, (size_t)ids.count + 1, sizeof *copy);
-    for (int32_t i = 0; i < ids.count; i++) {
-        copy[i] = ids.ids[i];
-    }
-    return copy;
-}
-
 /* Sets an array field of the record only if its value changed. */
 #define PUT_IDS(field, current, before)                                                            \
     if (!ids_equal(current, before)) {                                                             \
-        (field).items = copy_of(change->arena, current);                                           \
+        (field).items =                                                                            \
+            arena_dup(change->arena, (current).ids, (size_t)(current).count * sizeof(int32_t));    \
         (field).count = (current).count;                                                           \
     }
 

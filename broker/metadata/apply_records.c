@@ -83,23 +83,9 @@ static enum err apply_body(struct image *image, struct image_delta *delta,
     return error;
 }
 
-static enum err begin_transaction(struct image *image, struct err_text *text)
-{
-    if (image->in_transaction) {
-        err_set(text, "BeginTransactionRecord found while a metadata transaction is already open");
-        return ERR_INVALID;
-    }
-    image->in_transaction = true;
-    return ERR_NONE;
-}
-
 static enum err end_transaction(struct image *image, struct image_delta *delta,
                                 struct err_text *text)
 {
-    if (!image->in_transaction) {
-        err_set(text, "EndTransactionRecord found without an open metadata transaction");
-        return ERR_INVALID;
-    }
     image->in_transaction = false;
     enum err error = ERR_NONE;
     for (size_t i = 0; i < image->pending_count && error == ERR_NONE; i++) {
@@ -112,50 +98,45 @@ static enum err end_transaction(struct image *image, struct image_delta *delta,
     return error;
 }
 
-static enum err abort_transaction(struct image *image, struct err_text *text)
+static enum err apply_or_buffer(struct image *image, struct image_delta *delta,
+                                struct wire_bytes record, struct pending_record position,
+                                struct err_text *text)
 {
-    if (!image->in_transaction) {
-        err_set(text, "AbortTransactionRecord found without an open metadata transaction");
-        return ERR_INVALID;
+    struct wire_in in = wire_in_of(record.data, (size_t)record.size);
+    const struct record_type *type = NULL;
+    int16_t version = 0;
+    RETURN_IF_ERROR(record_get_frame(&in, &type, &version, text));
+    bool begins = type->key == RECORD_BEGIN_TRANSACTION;
+    bool ends = type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION;
+    if (image->in_transaction ? begins : ends) {
+        return ERR_FAIL(text, ERR_INVALID, "%s found %s", type->name,
+                        begins ? "while a metadata transaction is already open"
+                               : "without an open metadata transaction");
     }
-    image->in_transaction = false;
-    drop_pending(image);
+    if (type->key == RECORD_ABORT_TRANSACTION) {
+        drop_pending(image);
+    }
+    if (ends) {
+        return end_transaction(image, delta, text);
+    }
+    if (begins) {
+        image->in_transaction = true;
+    } else if (image->in_transaction) {
+        position.record = buf_copy(record.data, (size_t)record.size);
+        *MEM_PUSH(image->pending, image->pending_count, image->pending_capacity) = position;
+    } else {
+        return apply_body(image, delta, type, version, record, &in, text);
+    }
     return ERR_NONE;
-}
-
-static void buffer_record(struct image *image, const void *record, size_t size, int64_t offset,
-                          int32_t epoch, int64_t timestamp_ms)
-{
-    ASSERT(image->in_transaction);
-    struct pending_record *pending =
-        MEM_PUSH(image->pending, image->pending_count, image->pending_capacity);
-    *pending = (struct pending_record){buf_copy(record, size), offset, epoch, timestamp_ms};
 }
 
 enum err image_apply_record(struct image *image, struct image_delta *delta, const void *record,
                             size_t size_bytes, int64_t offset, int32_t epoch, int64_t timestamp_ms,
                             struct err_text *text)
 {
-    struct wire_in in = wire_in_of(record, size_bytes);
-    const struct record_type *type = NULL;
-    int16_t version = 0;
-    enum err error = record_get_frame(&in, &type, &version, text);
-    if (error != ERR_NONE) {
-        err_wrap(text, "metadata record at offset %" PRId64, offset);
-        return error;
-    }
-    if (type->key == RECORD_BEGIN_TRANSACTION) {
-        error = begin_transaction(image, text);
-    } else if (type->key == RECORD_END_TRANSACTION) {
-        error = end_transaction(image, delta, text);
-    } else if (type->key == RECORD_ABORT_TRANSACTION) {
-        error = abort_transaction(image, text);
-    } else if (image->in_transaction) {
-        buffer_record(image, record, size_bytes, offset, epoch, timestamp_ms);
-    } else {
-        struct wire_bytes framed = {record, (int32_t)size_bytes};
-        error = apply_body(image, delta, type, version, framed, &in, text);
-    }
+    enum err error =
+        apply_or_buffer(image, delta, (struct wire_bytes){record, (int32_t)size_bytes},
+                        (struct pending_record){NULL, offset, epoch, timestamp_ms}, text);
     if (error != ERR_NONE) {
         err_wrap(text, "metadata record at offset %" PRId64, offset);
         return error;

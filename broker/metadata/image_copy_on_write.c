@@ -130,14 +130,14 @@ struct topic_node *topic_new(const char *name, size_t size, const struct uuid *i
                    .pub = {.name = str_from_bytes(name, size), .id = *id});
 }
 
-static void name_free(struct pmap_value *value)
+void plain_node_free(struct pmap_value *value)
 {
-    mem_free(NODE_OF(value, name_node));
+    mem_free(value);
 }
 
 struct pmap_value *name_new(const struct uuid *id)
 {
-    return &MEM_NEW(struct name_node, .value = {1, name_free}, .id = *id)->value;
+    return &MEM_NEW(struct name_node, .value = {1, plain_node_free}, .id = *id)->value;
 }
 
 struct topic_node *topic_unshare(struct image *image, const struct uuid *id)

@@ -148,11 +148,6 @@ void delta_broker(struct image_delta *delta, int32_t id)
     }
 }
 
-static void seen_free(struct pmap_value *value)
-{
-    mem_free(value);
-}
-
 void delta_configs(struct image_delta *delta, enum image_resource type, const char *name)
 {
     if (delta == NULL) {
@@ -162,7 +157,7 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
     LOCAL_BYTES(scratch);
     struct pmap_key key = configs_key(type, name, strlen(name), &scratch);
     if (pmap_get(&state->configs_seen, key) == NULL) {
-        pmap_put(&state->configs_seen, key, MEM_NEW(struct pmap_value, 1, seen_free));
+        pmap_put(&state->configs_seen, key, MEM_NEW(struct pmap_value, 1, plain_node_free));
         *MEM_PUSH(state->configs, delta->configs_count, state->configs_capacity) =
             MEM_NEW(struct image_delta_configs, type, mem_strdup(name));
         delta->configs = state->configs;

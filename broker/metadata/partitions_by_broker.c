@@ -37,11 +37,6 @@ static struct index_key key_of(int32_t broker_id, const struct uuid *topic_id, i
     return key;
 }
 
-static void index_node_free(struct pmap_value *value)
-{
-    mem_free(NODE_OF(value, index_node));
-}
-
 /* Returns a writable index entry for `key`. Creates the entry if it is missing, and copies it if
  * another metadata image shares it. */
 static struct index_node *index_node_unshare(struct image *image, struct pmap_key key,
@@ -56,11 +51,11 @@ static struct index_node *index_node_unshare(struct image *image, struct pmap_ke
     struct index_node *node = mem_zalloc(sizeof *node);
     if (slot != NULL) {
         *node = *NODE_OF(*slot, index_node);
-        node->value = (struct pmap_value){1, index_node_free};
+        node->value = (struct pmap_value){1, plain_node_free};
         pmap_value_unref(*slot);
         *slot = &node->value;
     } else {
-        node->value = (struct pmap_value){1, index_node_free};
+        node->value = (struct pmap_value){1, plain_node_free};
         node->broker_id = broker_id;
         node->topic_id = *topic_id;
         node->first = partition - partition % CHUNK;

@@ -88,11 +88,6 @@ int64_t stored_table_blocks_offset(const struct image *image)
     return offset != NULL ? strtoll(offset, NULL, 10) : -1;
 }
 
-static void free_row(struct pmap_value *value)
-{
-    mem_free(NODE_OF(value, row_node));
-}
-
 void stored_table_apply(struct image *image, enum stored_table table, const char *key,
                         const char *value)
 {
@@ -102,7 +97,7 @@ void stored_table_apply(struct image *image, enum stored_table table, const char
         return;
     }
     struct row_node *node = mem_alloc(sizeof *node + key_size + strlen(value) + 2);
-    node->value = (struct pmap_value){1, free_row};
+    node->value = (struct pmap_value){1, plain_node_free};
     node->pub.key = memcpy(node->text, key, key_size + 1);
     node->pub.value = memcpy(node->text + key_size + 1, value, strlen(value) + 1);
     pmap_put(&image->tables[table], KEY_TEXT(key, key_size), &node->value);

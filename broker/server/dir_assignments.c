@@ -18,8 +18,6 @@ enum {
 typedef struct assign_replicas_to_dirs_request_directory request_directory;
 typedef struct assign_replicas_to_dirs_request_topic request_topic;
 typedef struct assign_replicas_to_dirs_request_partition request_partition;
-typedef struct assign_replicas_to_dirs_response_directory response_directory;
-typedef struct assign_replicas_to_dirs_response_topic response_topic;
 
 static void add_assignment(void *ctx, const struct replica_dir_assignment *assignment)
 {
@@ -72,24 +70,7 @@ static void schedule_retry(struct broker *broker)
                                 RETRY_DOUBLE_MAX);
 }
 
-/* Applies the results for one topic. Returns the number of rejected partitions and stores the last
- * error code in `error`. Partitions missing from the response stay pending. */
-static int32_t apply_topic_results(struct broker *broker, const response_directory *directory,
-                                   const response_topic *topic, int16_t *error, int32_t *accepted)
-{
-    int32_t rejected = 0;
-    for (int32_t i = 0; i < topic->partitions.count; i++) {
-        int16_t code = topic->partitions.items[i].error_code;
-        struct replica_dir_assignment assignment = {
-            topic->topic_id, topic->partitions.items[i].partition_index, directory->id};
-        replicas_assignment_reported(broker->replicas, &assignment, code == KAFKA_NONE);
-        *accepted += code == KAFKA_NONE;
-        rejected += code != KAFKA_NONE;
-        *error = code != KAFKA_NONE ? code : *error;
-    }
-    return rejected;
-}
-
+/* Partitions missing from the response stay pending. */
 static void apply_response(struct broker *broker,
                            const struct assign_replicas_to_dirs_response *response)
 {
@@ -98,9 +79,16 @@ static void apply_response(struct broker *broker,
     int32_t accepted = 0;
     int16_t error = KAFKA_NONE;
     FOR_EACH_ITEM(directory, response->directories) {
-        for (int32_t k = 0; k < directory->topics.count; k++) {
-            rejected += apply_topic_results(broker, directory, &directory->topics.items[k], &error,
-                                            &accepted);
+        FOR_EACH_ITEM(topic, directory->topics) {
+            FOR_EACH_ITEM(partition, topic->partitions) {
+                int16_t code = partition->error_code;
+                struct replica_dir_assignment assignment = {
+                    topic->topic_id, partition->partition_index, directory->id};
+                replicas_assignment_reported(broker->replicas, &assignment, code == KAFKA_NONE);
+                accepted += code == KAFKA_NONE;
+                rejected += code != KAFKA_NONE;
+                error = code != KAFKA_NONE ? code : error;
+            }
         }
     }
     if (accepted > 0) {

@@ -39,12 +39,8 @@ static bool add_voter(struct node_format *format, int32_t id, const char *host, 
                       struct uuid directory_id)
 {
     struct quorum_voter_set *set = &format->voters;
-    for (int32_t i = 0; i < set->count; i++) {
-        if (set->voters[i].id == id) {
-            return false;
-        }
-    }
-    if (set->count == QUORUM_VOTERS_MAX) {
+    if (set->count == QUORUM_VOTERS_MAX ||
+        ARRAY_ANY(other, set->voters, set->count, other->id == id)) {
         return false;
     }
     int32_t at = set->count++;

@@ -160,22 +160,19 @@ static void start_probe(struct broker *broker, const struct image_broker *peer)
         return;
     }
     struct liveness_probe *probe = find_probe(broker, peer);
-    if (probe != NULL) {
-        restart_probe(probe);
-        return;
+    if (probe == NULL) {
+        probe = mem_zalloc(sizeof *probe);
+        probe->broker = broker;
+        probe->broker_id = peer->id;
+        probe->broker_epoch = peer->epoch;
+        probe->timer.fire = on_timer;
+        probe->port = endpoint->port;
+        snprintf(probe->host, sizeof probe->host, "%s", endpoint->host);
+        snprintf(probe->address, sizeof probe->address, "%s:%u", endpoint->host,
+                 (unsigned)endpoint->port);
+        list_push(&broker->probes, &probe->node);
     }
-    probe = mem_zalloc(sizeof *probe);
-    probe->broker = broker;
-    probe->broker_id = peer->id;
-    probe->broker_epoch = peer->epoch;
-    probe->since_ms = env_now_ms(broker->env);
-    probe->timer.fire = on_timer;
-    probe->port = endpoint->port;
-    snprintf(probe->host, sizeof probe->host, "%s", endpoint->host);
-    snprintf(probe->address, sizeof probe->address, "%s:%u", endpoint->host,
-             (unsigned)endpoint->port);
-    list_push(&broker->probes, &probe->node);
-    connect_probe(probe);
+    restart_probe(probe);
 }
 
 static bool should_probe(const struct broker *broker, const struct image_broker *peer)

@@ -37,11 +37,7 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
         env_error(broker->env, "cannot close a log directory: %s", text->text);
-        if (broker->why[0] == '\0') {
-            snprintf(broker->why, sizeof broker->why, "cannot close a log directory: %s",
-                     text->text);
-            broker->exit_code = BROKER_EXIT_FAILED;
-        }
+        server_fail(broker, BROKER_EXIT_FAILED, "cannot close a log directory: %s", text->text);
     }
     if (--broker->dirs_waiting == 0) {
         server_schedule_step(broker, finish_shutdown);

@@ -54,15 +54,7 @@ static int64_t reliable_end(const struct tiered_partition *partition,
 
 static bool chain_contains(const struct chain *chain, const struct remote_segment *segment)
 {
-    size_t low = 0;
-    for (size_t high = chain->count; low < high;) {
-        size_t middle = (low + high) / 2;
-        if (chain->items[middle].valid_end <= segment->start_offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, chain->count, chain->items[i].valid_end <= segment->start_offset);
     for (; low < chain->count && chain->items[low].valid_end - 1 <= segment->end_offset; low++) {
         if (uuid_equal(&chain->items[low].id, &segment->id)) {
             return true;

@@ -6,9 +6,6 @@ enum { LISTED_MOVES_MAX = 4096 };
 
 DEFINE_REJECT(describe_self_healing)
 
-#define ALLOCATE(array, capacity)                                                                  \
-    ((array).items = arena_array(call->arena, (capacity), sizeof *(array).items))
-
 static struct wire_str copy_text(struct api_call *call, const char *text)
 {
     return wire_str(arena_strdup(call->arena, text));
@@ -51,7 +48,7 @@ static void add_goal(const struct healing *healing, struct api_call *call, const
                 MIN(out->bytes_left, INT64_MAX / 1000) * 1000 / goal->bytes_per_second;
         }
     }
-    ALLOCATE(out->blocked, OBSTACLE_COUNT);
+    ITEMS_RESERVE_EXACT(call->arena, out->blocked, OBSTACLE_COUNT);
     for (enum obstacle i = 0; i < OBSTACLE_COUNT; i++) {
         const struct blocked_partitions *blocked = &goal->progress.blocked[i];
         if (blocked->is_present) {
@@ -92,7 +89,7 @@ static void add_moves(struct healing *healing, struct api_call *call)
     const struct describe_self_healing_request *request = call->request;
     struct describe_self_healing_response *response = call->response;
     int32_t limit = healing->goals != NULL ? MIN(MAX(request->max_moves, 0), LISTED_MOVES_MAX) : 0;
-    ALLOCATE(response->moves, (size_t)limit);
+    ITEMS_RESERVE_EXACT(call->arena, response->moves, (size_t)limit);
     LIST_FOREACH_ENTRY(move, &healing->moves, const struct move, node) {
         const struct image_partition *partition =
             move_running_partition(healing->controller->image, move);
@@ -138,7 +135,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
             wire_str(arena_printf(call->arena, "%s; %s", healing->state_reason.text,
                                   explain_remedy(healing, OBSTACLE_STATE)));
     }
-    ALLOCATE(response->modes, HEALING_TRIGGER_COUNT);
+    ITEMS_RESERVE_EXACT(call->arena, response->modes, HEALING_TRIGGER_COUNT);
     for (enum healing_trigger trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
         response->modes.items[response->modes.count++] = (int8_t)healing->config.modes[trigger];
     }
@@ -146,14 +143,15 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     response->disk_threshold_percent = healing->config.disk_threshold_percent;
     response->max_bytes_per_second = healing->config.max_bytes_per_second;
     response->max_moves_per_broker = healing->config.max_moves_per_broker;
-    ALLOCATE(response->goals, HASH_COUNT(healing->goals));
+    ITEMS_RESERVE_EXACT(call->arena, response->goals, HASH_COUNT(healing->goals));
     for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
         if (goal->is_listed) {
             add_goal(healing, call, goal);
         }
     }
     add_moves(healing, call);
-    ALLOCATE(response->maintenance, stored_table_count(controller->image, STORED_MAINTENANCE));
+    ITEMS_RESERVE_EXACT(call->arena, response->maintenance,
+                        stored_table_count(controller->image, STORED_MAINTENANCE));
     FOR_EACH_ROW(row, controller->image, STORED_MAINTENANCE, "") {
         response->maintenance.items[response->maintenance.count++] =
             (struct describe_self_healing_response_maintenance){
@@ -161,7 +159,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
                 .since_ms = strtoll(row->value, NULL, 10)};
     }
     size_t count = MIN(healing->decision_count, HEALING_MAX_DECISIONS);
-    ALLOCATE(response->decisions, count);
+    ITEMS_RESERVE_EXACT(call->arena, response->decisions, count);
     for (size_t i = healing->decision_count - count; i < healing->decision_count; i++) {
         const struct decision *decision = &healing->decisions[i % HEALING_MAX_DECISIONS];
         response->decisions.items[response->decisions.count++] =
