@@ -87,7 +87,7 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
             strcmp(info.text, config->value) != 0) {
             env_warn(broker->env,
                      "settings: %s from %s has no effect while a dynamic value is set for %s; "
-                     "change that value with: barnabas config %s",
+                     "change that value with: barnabas %s alter-config",
                      info.name, info.origin, layer_name(layer),
                      layer == SETTING_LAYER_CLUSTER ? "cluster" : "broker");
         }
