@@ -88,44 +88,29 @@ void apply_eligible_leaders(struct model *draft, const struct describe_topic_par
     }
 }
 
+/* Keeps everything that Metadata does not report. Both partitions belong to the same arena. */
 static void keep_samples(struct model_partition *p, const struct model_partition *old)
 {
     if (old == NULL) {
         return;
     }
-    p->log_start_offset = old->log_start_offset;
-    p->high_watermark = old->high_watermark;
-    p->stable_offset = old->stable_offset;
-    p->found_for_ms = old->found_for_ms;
-    p->found_offset = old->found_offset;
-    p->sampled_ms = old->sampled_ms;
-    p->rate_milli = old->rate_milli;
-    p->record_bytes = old->record_bytes;
-    p->bytes_in_per_s = old->bytes_in_per_s;
-    p->bytes_out_per_s = old->bytes_out_per_s;
-    p->bytes_in = old->bytes_in;
-    p->bytes_out = old->bytes_out;
-    p->reporter = old->reporter;
-    p->tiering = old->tiering;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
+    const struct model_partition listed = *p;
+    *p = *old;
+    p->topic = listed.topic;
+    p->leader = listed.leader;
+    p->leader_epoch = listed.leader_epoch;
+    p->replicas = listed.replicas;
+    p->replica_count = listed.replica_count;
+    FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
+        const struct model_replica *previous = model_find_replica(old, r->broker);
         if (previous != NULL) {
-            p->replicas[i].end_offset = previous->end_offset;
-            p->replicas[i].end_is_lower_bound = previous->end_is_lower_bound;
-            p->replicas[i].sampled_ms = previous->sampled_ms;
-            p->replicas[i].size_bytes = previous->size_bytes;
-            p->replicas[i].eligible = previous->eligible;
-            p->replicas[i].caught_up = previous->caught_up;
-            p->replicas[i].reported = previous->reported;
-            /* The replica's progress data needs no deep copy, because the old and new replica
-             * structs belong to the same arena. */
-            p->replicas[i].progress = previous->progress;
-            p->replicas[i].adding = previous->adding;
-            p->replicas[i].removing = previous->removing;
-            p->replicas[i].added = previous->added;
+            const struct model_replica state = *r;
+            *r = *previous;
+            r->in_sync = state.in_sync;
+            r->offline = state.offline;
         } else if (old->replica_count > 0) {
             /* Only a reassignment adds a replica, and a short one ends before it is ever listed. */
-            p->replicas[i].added = ADDED_LISTINGS;
+            r->added = ADDED_LISTINGS;
         }
     }
 }

@@ -331,6 +331,24 @@ static void test_a_lasting_failure_is_one_warning(void **state)
     model_unref(m);
 }
 
+/* The leader reports only changes, so it would not repeat the backup state of an idle partition. */
+static void test_added_partition_keeps_backup_state(void **state)
+{
+    (void)state;
+    struct model *m = model_new();
+    apply_cluster(m);
+    struct partition_backup backup = {0};
+    model_find_partition(m, "orders", 0)->backup = &backup;
+    struct metadata_response_partition partitions[] = {{.leader_id = 2}, {.partition_index = 1}};
+    struct metadata_response_topic topic = {.name = wire_str("orders"),
+                                            .partitions = {partitions, 2}};
+    apply_metadata(
+        m, &(struct metadata_response){.cluster_id = wire_str("c"), .topics = {&topic, 1}}, NOW_MS);
+    assert_ptr_equal(model_find_partition(m, "orders", 0)->backup, &backup);
+    assert_int_equal(model_find_partition(m, "orders", 0)->leader, 2);
+    model_unref(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -342,6 +360,7 @@ int main(void)
         cmocka_unit_test(test_tiering_a_topic_needs_the_setting_on_every_broker),
         cmocka_unit_test(test_a_warning_names_the_brokers_and_the_remedy),
         cmocka_unit_test(test_a_lasting_failure_is_one_warning),
+        cmocka_unit_test(test_added_partition_keeps_backup_state),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
