@@ -84,22 +84,6 @@ static int16_t check_value(struct validation *validation, struct wire_str broker
     return check_paths(validation, &arena, broker, value, appends);
 }
 
-/* Responds with one error for every resource. Both config APIs use the same field names. */
-#define REJECT_ALL(request, body, response, error, message)                                        \
-    do {                                                                                           \
-        struct wire_str reason = wire_str(arena_strdup(&(request)->arena, message));               \
-        API_ARRAY(request, (response)->responses, (body)->resources.count);                        \
-        for (int32_t n = 0; n < (body)->resources.count; n++) {                                    \
-            (response)->responses.items[n].resource_type =                                         \
-                (body)->resources.items[n].resource_type;                                          \
-            (response)->responses.items[n].resource_name =                                         \
-                (body)->resources.items[n].resource_name;                                          \
-            (response)->responses.items[n].error_code = error;                                     \
-            (response)->responses.items[n].error_message = reason;                                 \
-        }                                                                                          \
-        request_respond(request, response);                                                        \
-    } while (0)
-
 bool api_reject_invalid_cordon(struct request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
@@ -117,8 +101,7 @@ bool api_reject_invalid_cordon(struct request *request)
         }
     }
     if (error != KAFKA_NONE) {
-        struct incremental_alter_configs_response *response = api_response(request);
-        REJECT_ALL(request, body, response, error, validation.text.text);
+        api_respond_error(request, error, validation.text.text);
     }
     return error != KAFKA_NONE;
 }
@@ -140,7 +123,6 @@ void api_alter_configs(struct request *request)
     if (error == KAFKA_NONE) {
         api_controller_call(request);
     } else {
-        struct alter_configs_response *response = api_response(request);
-        REJECT_ALL(request, body, response, error, validation.text.text);
+        api_respond_error(request, error, validation.text.text);
     }
 }

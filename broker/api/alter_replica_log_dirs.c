@@ -118,15 +118,10 @@ void api_alter_replica_log_dirs(struct request *request)
     int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     denied = denied != KAFKA_NONE ? denied : api_admit_change(request);
     struct dir_changes changes = {.request = request, .requester = api_requester(request)};
-    int32_t count =
-        ARRAY_SUM(int32_t, item, body->dirs.items, body->dirs.count, item->topics.count);
-    API_ARRAY(request, response->results, count);
-    struct alter_replica_log_dirs_response_result *result = response->results.items;
-    for (int32_t i = 0; i < body->dirs.count; i++) {
-        struct log_dir *dir = find_dir(request->api, body->dirs.items[i].path);
-        for (int32_t j = 0; j < body->dirs.items[i].topics.count; j++, result++) {
-            const struct alter_replica_log_dirs_request_topic *requested =
-                &body->dirs.items[i].topics.items[j];
+    FOR_EACH_ITEM(target, body->dirs) {
+        struct log_dir *dir = find_dir(request->api, target->path);
+        FOR_EACH_ITEM(requested, target->topics) {
+            __auto_type result = API_APPEND(request, response->results);
             result->topic_name = requested->name;
             API_ARRAY(request, result->partitions, requested->partitions.count);
             for (int32_t k = 0; k < requested->partitions.count; k++) {

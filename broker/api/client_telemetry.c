@@ -151,9 +151,7 @@ void api_push_telemetry(struct request *request)
     const struct uuid reserved = uuid_from_number(1);
     if (uuid_is_zero(&body->client_instance_id) ||
         uuid_equal(&body->client_instance_id, &reserved)) {
-        struct push_telemetry_response *response = api_response(request);
-        response->error_code = KAFKA_INVALID_REQUEST;
-        request_respond(request, response);
+        api_respond_error(request, KAFKA_INVALID_REQUEST, NULL);
         return;
     }
     struct telemetry_job *job = job_new(request, &OPS, body->client_instance_id);

@@ -158,9 +158,8 @@ static void delete_all(struct delete_records *operation)
 {
     struct request *request = operation->request;
     const struct delete_records_request *body = request->body;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        operation->part_count += body->topics.items[i].partitions.count;
-    }
+    operation->part_count =
+        ARRAY_SUM(int32_t, topic, body->topics.items, body->topics.count, topic->partitions.count);
     operation->parts =
         arena_array(&request->arena, (size_t)operation->part_count, sizeof *operation->parts);
     API_ARRAY(request, operation->response->topics, body->topics.count);

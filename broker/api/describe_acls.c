@@ -66,19 +66,14 @@ static void list_acls(struct request *request, void *message)
 void api_describe_acls(struct request *request)
 {
     const struct describe_acls_request *body = request->body;
-    struct describe_acls_response *response = api_response(request);
     struct acl filter = ACL_FILTER_OF(&request->arena, body);
     if (request->api->authorizer == NULL) {
-        response->error_code = KAFKA_SECURITY_DISABLED;
-        response->error_message =
-            wire_str("this node has no authorizer; set authorizer.class.name");
+        api_respond_error(request, KAFKA_SECURITY_DISABLED,
+                          "this node has no authorizer; set authorizer.class.name");
     } else if (acl_check_unknown(&filter) != NULL) {
-        response->error_code = KAFKA_INVALID_REQUEST;
-        response->error_message = wire_str(acl_check_unknown(&filter));
+        api_respond_error(request, KAFKA_INVALID_REQUEST, acl_check_unknown(&filter));
     } else {
         request_respond_from_image(request, image_entry_count(request_image(request), IMAGE_ACL),
                                    list_acls);
-        return;
     }
-    request_respond(request, response);
 }

@@ -22,13 +22,10 @@ void api_describe_backup(struct request *request)
         tier != NULL ? catalog_start(tier, request->body, on_backup_described, request) : NULL;
     if (request->state != NULL) {
         request->cancel = cancel_backup_query;
-        return;
+    } else if (tier != NULL) {
+        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                          "the broker is busy describing other backups; try again");
+    } else {
+        api_respond_error(request, KAFKA_INVALID_REQUEST, API_NO_OBJECT_STORE_MESSAGE);
     }
-    struct describe_backup_response *response = api_response(request);
-    response->error_code = tier != NULL ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_INVALID_REQUEST;
-    response->error_message =
-        wire_str(tier != NULL ? "the broker is busy describing other backups; try again"
-                              : "the broker has no object store; set "
-                                "remote.log.storage.system.enable and rsm.config.*");
-    request_respond(request, response);
 }

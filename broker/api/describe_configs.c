@@ -46,6 +46,12 @@ static struct wire_str copy_text(struct request *request, const char *text)
     return text != NULL ? wire_str(arena_strdup(&request->arena, text)) : WIRE_STR_NULL;
 }
 
+static void set_invalid(struct describe_configs_response_result *result, const char *message)
+{
+    result->error_code = KAFKA_INVALID_REQUEST;
+    result->error_message = wire_str(message);
+}
+
 static void collect(void *ctx, const struct config_view *view)
 {
     struct collector *collector = ctx;
@@ -82,8 +88,7 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
     if (!api_seen(request, seen, resource)) {
         return false;
     }
-    result->error_code = KAFKA_INVALID_REQUEST;
-    result->error_message = wire_str("the request lists this resource more than once");
+    set_invalid(result, "the request lists this resource more than once");
     return true;
 }
 
@@ -141,11 +146,10 @@ static void describe_named(struct request *request, struct description *state, i
 {
     struct describe_configs_response_result *result = &state->response->results.items[index];
     if (result->resource_name.size <= 0 || index >= NAMED_MAX) {
-        result->error_code = KAFKA_INVALID_REQUEST;
-        result->error_message = wire_str(
-            index >= NAMED_MAX ? "the request lists too many resources"
-                               : arena_printf(&request->arena, "the %s name must not be empty",
-                                              resource_config_of(result->resource_type)->noun));
+        set_invalid(result, index >= NAMED_MAX
+                                ? "the request lists too many resources"
+                                : arena_printf(&request->arena, "the %s name must not be empty",
+                                               resource_config_of(result->resource_type)->noun));
         return;
     }
     describe_overridable(state, wire_str_dup(&request->arena, result->resource_name), result,
@@ -160,16 +164,14 @@ static bool reject_other_node(struct request *request, struct wire_str name, con
     }
     size_t shown =
         name.size < 0 ? 0 : utf8_prefix_size(name.data, (size_t)name.size, API_SHOWN_MAX);
-    result->error_code = KAFKA_INVALID_REQUEST;
-    result->error_message = wire_str(
-        arena_printf(&request->arena, "Unexpected broker id, expected %d%s, but received %.*s",
-                     request->api->broker_id, or_empty, (int)shown, name.data));
+    set_invalid(result, arena_printf(&request->arena,
+                                     "Unexpected broker id, expected %d%s, but received %.*s",
+                                     request->api->broker_id, or_empty, (int)shown, name.data));
     return true;
 }
 
 /* Describes a BROKER_LOGGER resource, which reports this node's log level (KIP-412). */
 static void describe_logger(struct request *request, struct api_seen **seen,
-                            const struct describe_configs_request_resource *requested,
                             struct describe_configs_response_result *result,
                             const struct config_visitor *visitor)
 {
@@ -182,23 +184,22 @@ static void describe_logger(struct request *request, struct api_seen **seen,
         .source = (enum config_source)SOURCE_LOGGER,
         .def = &LOGGER,
     };
-    if (!reject_other_node(request, requested->resource_name, "", result) &&
+    if (!reject_other_node(request, result->resource_name, "", result) &&
         !reject_duplicate(request, seen, request->api, result)) {
         visitor->visit(visitor->ctx, &view);
     }
 }
 
 static void describe_broker(struct request *request, struct api_seen **seen,
-                            const struct describe_configs_request_resource *requested,
                             struct describe_configs_response_result *result,
                             const struct config_visitor *visitor)
 {
     const struct broker_settings *settings = request->api->settings;
-    if (requested->resource_name.size <= 0) {
+    if (result->resource_name.size <= 0) {
         if (!reject_duplicate(request, seen, settings->values, result)) {
             cluster_configs_describe(settings, visitor);
         }
-    } else if (!reject_other_node(request, requested->resource_name, " or empty string", result) &&
+    } else if (!reject_other_node(request, result->resource_name, " or empty string", result) &&
                !reject_duplicate(request, seen, settings, result)) {
         broker_configs_describe(settings, visitor);
     }
@@ -221,22 +222,19 @@ static void describe_resource(struct request *request, struct description *state
     if (requested->configuration_keys.count > CONFIGS_MAX) {
         /* Limit the number of requested keys, because each key is compared with every known
          * setting. */
-        result->error_code = KAFKA_INVALID_REQUEST;
-        result->error_message =
-            wire_str("the request lists too many configuration keys for this resource");
+        set_invalid(result, "the request lists too many configuration keys for this resource");
     } else if (result->resource_type == RESOURCE_TOPIC) {
         describe_topic(request, state, result, &visitor);
     } else if (result->resource_type == RESOURCE_BROKER) {
-        describe_broker(request, &state->seen, requested, result, &visitor);
+        describe_broker(request, &state->seen, result, &visitor);
     } else if (resource_config_of(result->resource_type) != NULL) {
         describe_named(request, state, index, &visitor);
     } else if (result->resource_type == API_BROKER_LOGGER) {
-        describe_logger(request, &state->seen, requested, result, &visitor);
+        describe_logger(request, &state->seen, result, &visitor);
     } else {
-        result->error_code = KAFKA_INVALID_REQUEST;
-        result->error_message = wire_str(arena_printf(
-            &request->arena, "this version of Barnabas does not support configs for %s",
-            image_resource_type_name(result->resource_type)));
+        set_invalid(result, arena_printf(&request->arena,
+                                         "this version of Barnabas does not support configs for %s",
+                                         image_resource_type_name(result->resource_type)));
     }
     if (collector->count > 0) {
         result->configs.count = (int32_t)collector->count;

@@ -24,14 +24,11 @@ void api_describe_quorum(struct request *request)
         API_ARRAY(request, response->topics, body->topics.count);
         for (int32_t i = 0; i < body->topics.count; i++) {
             response->topics.items[i].topic_name = body->topics.items[i].topic_name;
-            API_ARRAY(request, response->topics.items[i].partitions,
-                      body->topics.items[i].partitions.count);
-            for (int32_t j = 0; j < body->topics.items[i].partitions.count; j++) {
-                response->topics.items[i].partitions.items[j].partition_index =
-                    body->topics.items[i].partitions.items[j].partition_index;
-                response->topics.items[i].partitions.items[j].error_code =
-                    KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-                response->topics.items[i].partitions.items[j].error_message = WIRE_STR_NULL;
+            FOR_EACH_ITEM(requested, body->topics.items[i].partitions) {
+                __auto_type out = API_APPEND(request, response->topics.items[i].partitions);
+                out->partition_index = requested->partition_index;
+                out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+                out->error_message = WIRE_STR_NULL;
             }
         }
     }

@@ -36,12 +36,8 @@ static void fill_partition(struct request *request, response_partition *out,
     API_COPY_IDS(request, out->isr_nodes, partition->isr);
     API_COPY_IDS(request, out->eligible_leader_replicas, partition->elr);
     API_COPY_IDS(request, out->last_known_elr, partition->last_known_elr);
-    API_RESERVE(request, out->offline_replicas, partition->replicas.count);
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        if (api_replica_offline(request, partition, i)) {
-            out->offline_replicas.items[out->offline_replicas.count++] = partition->replicas.ids[i];
-        }
-    }
+    out->offline_replicas.count =
+        api_offline_replicas(request, partition, &out->offline_replicas.items);
 }
 
 static void set_next_cursor(struct pages *pages, struct wire_str topic, int32_t partition)
@@ -122,21 +118,14 @@ static bool describe_next_topic(struct request *request)
     return true;
 }
 
-static int compare(struct wire_str a, struct wire_str b)
-{
-    size_t size = (size_t)(a.size < b.size ? a.size : b.size);
-    int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
-    return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
-}
-
-DEFINE_ORDER(by_name, struct wire_str, compare(*a, *b))
+DEFINE_ORDER(by_name, struct wire_str, wire_str_order(*a, *b))
 
 static void describe_name(struct pages *pages, int32_t i)
 {
     struct request *request = pages->request;
     struct wire_str name = pages->names[i];
-    bool duplicate = i > 0 && compare(pages->names[i - 1], name) == 0;
-    if (duplicate || (pages->cursor.size >= 0 && compare(name, pages->cursor) < 0)) {
+    bool duplicate = i > 0 && wire_str_order(pages->names[i - 1], name) == 0;
+    if (duplicate || (pages->cursor.size >= 0 && wire_str_order(name, pages->cursor) < 0)) {
         return;
     }
     pages->denied[i] = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
@@ -189,7 +178,7 @@ static void describe_named(struct pages *pages)
 static bool lists_cursor_topic(const struct describe_topic_partitions_request *body)
 {
     return ARRAY_ANY(topic, body->topics.items, body->topics.count,
-                     compare(topic->name, body->cursor->topic_name) == 0) ||
+                     wire_str_order(topic->name, body->cursor->topic_name) == 0) ||
            body->topics.count == 0;
 }
 

@@ -27,20 +27,13 @@ static void select_partitions(struct fetch_set *set, struct list *checked, struc
 static void add_leader_hints(struct request *request, struct fetch_response *response,
                              struct fetch_part **parts, int32_t part_count)
 {
-    struct api_leader *leaders = arena_array(&request->arena, (size_t)part_count, sizeof *leaders);
-    struct api_leader_endpoint *nodes = NULL;
     for (int32_t i = 0; i < part_count; i++) {
         struct fetch_part *part = parts[i];
-        leaders[i] = api_leader_hint(request, &part->topic_id, part->requested.partition,
-                                     part->result->out.error_code);
-        part->result->out.current_leader.leader_id = leaders[i].id;
-        part->result->out.current_leader.leader_epoch = leaders[i].epoch;
-    }
-    int32_t count = api_leader_endpoints(request, leaders, part_count, &nodes);
-    API_ARRAY(request, response->node_endpoints, count);
-    for (int32_t i = 0; i < count; i++) {
-        response->node_endpoints.items[i] = (struct fetch_response_node_endpoint){
-            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
+        struct api_leader leader = api_leader_hint(
+            request, &part->topic_id, part->requested.partition, part->result->out.error_code);
+        part->result->out.current_leader.leader_id = leader.id;
+        part->result->out.current_leader.leader_epoch = leader.epoch;
+        API_ADD_LEADER_ENDPOINT(request, response->node_endpoints, leader.id);
     }
 }
 

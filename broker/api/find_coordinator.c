@@ -5,13 +5,7 @@
 
 enum { BATCHED_SINCE = 4, SHARE_SINCE = 6 };
 
-struct coordinator_result {
-    int16_t error;
-    const char *message;
-    int32_t node_id;
-    const char *host;
-    int32_t port;
-};
+typedef struct find_coordinator_response_coordinator coordinator_result;
 
 /* Authorizes and validates a key, and gives a share partition's key its canonical form. */
 static int16_t check_key(struct request *request, struct wire_str *key, int8_t key_type,
@@ -37,27 +31,30 @@ static int16_t check_key(struct request *request, struct wire_str *key, int8_t k
     return key->size >= 0 ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
-static struct coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
+static coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
 {
-    struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
+    coordinator_result found = {.key = key, .node_id = -1, .port = -1};
     const char *message;
-    int16_t error = check_key(request, &key, key_type, &message);
-    if (error != KAFKA_NONE) {
-        found.error = error;
-        found.message = message;
+    found.error_code = check_key(request, &key, key_type, &message);
+    if (found.error_code != KAFKA_NONE) {
+        found.error_message = wire_str(message);
         return found;
     }
+    found.error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
     const struct internal_topic *topic = &internal_topics[key_type];
     if (image_topic_by_name(request_image(request), topic->name) == NULL) {
         api_create_topic(request, topic->name);
-        found.message = arena_printf(&request->arena, "%s is being created", topic->name);
+        found.error_message =
+            wire_str(arena_printf(&request->arena, "%s is being created", topic->name));
         return found;
     }
     int32_t leader = internal_topic_coordinator(topic, request_image(request), key);
     const struct image_endpoint *endpoint = leader >= 0 ? api_endpoint(request, leader) : NULL;
     if (endpoint != NULL) {
-        found =
-            (struct coordinator_result){KAFKA_NONE, NULL, leader, endpoint->host, endpoint->port};
+        found = (coordinator_result){.key = found.key,
+                                     .node_id = leader,
+                                     .host = wire_str(endpoint->host),
+                                     .port = endpoint->port};
     }
     return found;
 }
@@ -71,14 +68,8 @@ static bool find_next_key(struct request *request)
         return false;
     }
     struct wire_str key = body->coordinator_keys.items[response->coordinators.count];
-    struct coordinator_result found = find(request, key, body->key_type);
-    __typeof__(&response->coordinators.items[0]) out = API_APPEND(request, response->coordinators);
-    out->key = key;
-    out->error_code = found.error;
-    out->error_message = wire_str(found.message != NULL ? found.message : "");
-    out->node_id = found.node_id;
-    out->host = wire_str(found.host);
-    out->port = found.port;
+    coordinator_result found = find(request, key, body->key_type);
+    *API_APPEND(request, response->coordinators) = found;
     return true;
 }
 
@@ -88,11 +79,12 @@ void api_find_coordinator(struct request *request)
     struct find_coordinator_response *response = api_response(request);
     int8_t key_type = request->header.api_version >= 1 ? body->key_type : COORDINATOR_GROUP;
     if (request->header.api_version < BATCHED_SINCE) {
-        struct coordinator_result found = find(request, body->key, key_type);
-        response->error_code = found.error;
-        response->error_message = wire_str(found.message != NULL ? found.message : "NONE");
+        coordinator_result found = find(request, body->key, key_type);
+        response->error_code = found.error_code;
+        response->error_message =
+            found.error_message.size > 0 ? found.error_message : wire_str("NONE");
         response->node_id = found.node_id;
-        response->host = wire_str(found.host);
+        response->host = found.host;
         response->port = found.port;
         request_respond(request, response);
     } else {

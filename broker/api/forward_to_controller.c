@@ -93,10 +93,8 @@ void api_block_principal(struct request *request)
         api_controller_call(request);
         return;
     }
-    struct block_principal_response *response = api_response(request);
-    response->error_code = KAFKA_POLICY_VIOLATION;
-    response->error_message = wire_str("this would cut off the caller; log in as another user");
-    request_respond(request, response);
+    api_respond_error(request, KAFKA_POLICY_VIOLATION,
+                      "this would cut off the caller; log in as another user");
 }
 
 void api_quorum_call(struct request *request)

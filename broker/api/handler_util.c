@@ -65,31 +65,29 @@ const struct image_endpoint *api_endpoint(const struct request *request, int32_t
     return image_broker_endpoint(broker, request->context.listener_name);
 }
 
-bool api_replica_offline(const struct request *request, const struct image_partition *partition,
-                         int32_t replica_index)
+int32_t api_offline_replicas(struct request *request, const struct image_partition *partition,
+                             int32_t **ids)
 {
-    ASSERT(replica_index >= 0 && replica_index < partition->replicas.count);
-    int32_t id = partition->replicas.ids[replica_index];
-    const struct image_broker *broker = image_broker(request_image(request), id);
-    return api_endpoint(request, id) == NULL ||
-           !image_has_directory(broker, &partition->directories[replica_index]);
+    int32_t count = 0;
+    *ids = arena_array(&request->arena, (size_t)partition->replicas.count, sizeof **ids);
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        const struct image_broker *broker = image_broker(request_image(request), id);
+        if (api_endpoint(request, id) == NULL ||
+            !image_has_directory(broker, &partition->directories[i])) {
+            (*ids)[count++] = id;
+        }
+    }
+    return count;
 }
 
 struct api_seen {
-    const void *what;
     UT_hash_handle hh;
 };
 
 bool api_seen(struct request *request, struct api_seen **set, const void *what)
 {
-    struct api_seen *seen = HASH_GET(*set, &what, sizeof what);
-    if (seen != NULL) {
-        return true;
-    }
-    seen = arena_alloc(&request->arena, sizeof *seen);
-    seen->what = what;
-    HASH_ADD_PTR(*set, what, seen);
-    return false;
+    return api_seen_key(request, set, arena_dup(&request->arena, &what, sizeof what), sizeof what);
 }
 
 bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size)

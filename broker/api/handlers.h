@@ -14,17 +14,17 @@
 
 /* Copies a list of broker ids from the metadata image into an array field of the response. */
 #define API_COPY_IDS(request, field, from)                                                         \
-    do {                                                                                           \
-        API_ARRAY(request, field, (from).count);                                                   \
-        for (int32_t i_ = 0; i_ < (from).count; i_++) {                                            \
-            (field).items[i_] = (from).ids[i_];                                                    \
-        }                                                                                          \
-    } while (0)
+    ((field).count = (from).count,                                                                 \
+     (field).items =                                                                               \
+         arena_dup(&(request)->arena, (from).ids, (size_t)(from).count * sizeof(int32_t)))
 
 /* Allocates a response from the request's arena and sets the schema's default values. */
 void *api_response(struct request *request);
 /* Returns a response that rejects the whole request. */
 void *api_rejection(struct request *request, int16_t error, const char *message);
+/* Responds with an error, as wire_value_reject() describes. `message` is copied, and may be NULL.
+ */
+void api_respond_error(struct request *request, int16_t error, const char *message);
 
 /* Returns the local replica of a partition. `topic` is NULL for an unknown topic. On failure,
  * returns NULL and sets *error to UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID (if `by_id`) or
@@ -43,10 +43,10 @@ int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequenc
                               int32_t sequence, int16_t error, int64_t now_ms);
 /* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
-/* Returns true if the replica's broker is unavailable or its log directory is offline, as in
- * Kafka. */
-bool api_replica_offline(const struct request *request, const struct image_partition *partition,
-                         int32_t replica_index);
+/* Lists the replicas whose broker is unreachable or whose directory is offline, in the request's
+ * arena. Returns their number. */
+int32_t api_offline_replicas(struct request *request, const struct image_partition *partition,
+                             int32_t **ids);
 
 /* The current leader to include in an error response (KIP-951). It is {-1, -1} if the leader is
  * unknown or the error does not redirect the client. */
@@ -56,16 +56,17 @@ struct api_leader {
 };
 struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
                                   int32_t partition, int16_t error);
-/* A leader's address on the request's listener. */
-struct api_leader_endpoint {
-    int32_t id;
-    struct wire_str host;
-    int32_t port;
-    struct wire_str rack;
-};
-/* Stores the distinct endpoints of `leaders` in *out (request arena) and returns their number. */
-int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,
-                             int32_t count, struct api_leader_endpoint **out);
+/* Adds a hinted leader to a response's node_endpoints, unless it is listed or not reachable. */
+#define API_ADD_LEADER_ENDPOINT(request, nodes, id)                                                \
+    do {                                                                                           \
+        const struct image_endpoint *at_ = api_endpoint(request, id);                              \
+        if (at_ != NULL &&                                                                         \
+            !ARRAY_ANY(node, (nodes).items, (nodes).count, node->node_id == (id))) {               \
+            const char *rack_ = image_broker((request)->api->image, id)->rack;                     \
+            *API_APPEND(request, nodes) =                                                          \
+                (__typeof__(*(nodes).items)){id, wire_str(at_->host), at_->port, wire_str(rack_)}; \
+        }                                                                                          \
+    } while (0)
 
 static inline bool api_topic_internal(const char *name)
 {
@@ -150,6 +151,8 @@ bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *di
 void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
 void api_describe_statistics(struct request *request);
+#define API_NO_OBJECT_STORE_MESSAGE                                                                \
+    "the broker has no object store; set remote.log.storage.system.enable and rsm.config.*"
 void api_describe_backup(struct request *request);
 void api_restore_or_claim(struct request *request);
 void api_describe_restores(struct request *request);

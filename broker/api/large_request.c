@@ -53,20 +53,6 @@ const struct image_topic *topic_cursor_next(struct topic_cursor *cursor,
     return cursor->next < cursor->count ? cursor->topics[cursor->next++] : NULL;
 }
 
-/* The capacity is the count, rounded up to a power of two. */
-void *api_grow_array(struct arena *arena, void *items, int32_t count, size_t item_bytes)
-{
-    ASSERT(count >= 0);
-    if ((count & (count - 1)) != 0) {
-        return items;
-    }
-    void *larger = arena_array(arena, count > 0 ? 2 * (size_t)count : 1, item_bytes);
-    if (count > 0) {
-        memcpy(larger, items, (size_t)count * item_bytes);
-    }
-    return larger;
-}
-
 /* The job borrows the request's memory, which request_free() therefore leaves to it. */
 struct response_job {
     struct client_job base;

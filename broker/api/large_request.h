@@ -43,11 +43,7 @@ const struct image_topic *topic_cursor_next(struct topic_cursor *cursor,
 
 /* Appends a zeroed item to an array field that has grown only in this way, and returns it. Earlier
  * items may move. */
-#define API_APPEND(request, field)                                                                 \
-    ((field).items =                                                                               \
-         api_grow_array(&(request)->arena, (field).items, (field).count, sizeof *(field).items),   \
-     &(field).items[(field).count++])
-void *api_grow_array(struct arena *arena, void *items, int32_t count, size_t item_bytes);
+#define API_APPEND(request, field) PUSH_ITEM(&(request)->arena, field)
 
 /* The remaining functions connect this file with request.c. */
 

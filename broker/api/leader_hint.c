@@ -17,22 +17,3 @@ struct api_leader api_leader_hint(const struct request *request, const struct uu
     }
     return leader;
 }
-
-int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,
-                             int32_t count, struct api_leader_endpoint **out)
-{
-    int32_t known = 0;
-    *out = arena_array(&request->arena, (size_t)count, sizeof **out);
-    for (int32_t i = 0; i < count; i++) {
-        const struct image_endpoint *endpoint = api_endpoint(request, leaders[i].id);
-        if (endpoint == NULL || ARRAY_ANY(item, *out, known, item->id == leaders[i].id)) {
-            continue;
-        }
-        const struct image_broker *broker = image_broker(request->api->image, leaders[i].id);
-        (*out)[known++] = (struct api_leader_endpoint){.id = leaders[i].id,
-                                                       .host = wire_str(endpoint->host),
-                                                       .port = endpoint->port,
-                                                       .rack = wire_str(broker->rack)};
-    }
-    return known;
-}

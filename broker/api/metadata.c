@@ -66,12 +66,8 @@ static void fill_partition(struct request *request, struct metadata_response_par
             out->error_code = KAFKA_REPLICA_NOT_AVAILABLE;
         }
     }
-    API_RESERVE(request, out->offline_replicas, partition->replicas.count);
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        if (api_replica_offline(request, partition, i)) {
-            out->offline_replicas.items[out->offline_replicas.count++] = partition->replicas.ids[i];
-        }
-    }
+    out->offline_replicas.count =
+        api_offline_replicas(request, partition, &out->offline_replicas.items);
 }
 
 static int32_t topic_operations(const struct request *request, struct wire_str name)

@@ -48,20 +48,16 @@ void api_offset_for_leader_epoch(struct request *request)
 {
     const struct offset_for_leader_epoch_request *body = request->body;
     struct offset_for_leader_epoch_response *response = api_response(request);
-    API_ARRAY(request, response->topics, body->topics.count);
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        __typeof__(&body->topics.items[0]) requested = &body->topics.items[i];
+    FOR_EACH_ITEM(requested, body->topics) {
         const struct image_topic *topic = api_topic(request->api->image, requested->topic, NULL);
-        response->topics.items[i].topic = requested->topic;
-        API_ARRAY(request, response->topics.items[i].partitions, requested->partitions.count);
-        for (int32_t j = 0; j < requested->partitions.count; j++) {
-            struct offset_for_leader_epoch_response_partition *out =
-                &response->topics.items[i].partitions.items[j];
+        __auto_type result = API_APPEND(request, response->topics);
+        result->topic = requested->topic;
+        FOR_EACH_ITEM(partition, requested->partitions) {
+            __auto_type out = API_APPEND(request, result->partitions);
             if (uuid_is_zero(&requested->recovering_topic_id)) {
-                handle_partition(request, topic, &requested->partitions.items[j], out);
+                handle_partition(request, topic, partition, out);
             } else {
-                report_position(request, topic, &requested->recovering_topic_id,
-                                &requested->partitions.items[j], out);
+                report_position(request, topic, &requested->recovering_topic_id, partition, out);
             }
         }
     }

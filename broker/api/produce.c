@@ -70,21 +70,12 @@ struct produce {
 static void add_leader_hints(struct produce *produce)
 {
     struct request *request = produce->request;
-    struct api_leader *leaders =
-        arena_array(&request->arena, (size_t)produce->part_count, sizeof *leaders);
-    struct api_leader_endpoint *nodes = NULL;
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        struct produce_part *part = &produce->parts[i];
-        leaders[i] =
+    FOR_EACH(part, produce->parts, produce->part_count) {
+        struct api_leader leader =
             api_leader_hint(request, &part->topic_id, part->out->index, part->out->error_code);
-        part->out->current_leader.leader_id = leaders[i].id;
-        part->out->current_leader.leader_epoch = leaders[i].epoch;
-    }
-    int32_t count = api_leader_endpoints(request, leaders, produce->part_count, &nodes);
-    API_ARRAY(request, produce->response->node_endpoints, count);
-    for (int32_t i = 0; i < count; i++) {
-        produce->response->node_endpoints.items[i] = (struct produce_response_node_endpoint){
-            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
+        part->out->current_leader.leader_id = leader.id;
+        part->out->current_leader.leader_epoch = leader.epoch;
+        API_ADD_LEADER_ENDPOINT(request, produce->response->node_endpoints, leader.id);
     }
 }
 

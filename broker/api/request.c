@@ -196,9 +196,7 @@ void api_reject_envelope(struct request *request, int16_t error)
     request->encode_version = request->header.api_version;
     request->row = request->envelope_row;
     request->envelope = NULL;
-    struct envelope_response *response = api_response(request);
-    response->error_code = error;
-    request_respond(request, response);
+    api_respond_error(request, error, NULL);
 }
 
 static void reject_denied_request(struct request *request)
@@ -232,6 +230,16 @@ void request_respond(struct request *request, const void *response)
     const char *invalid_field =
         request_encode_frame(request, throttling_finish(request, response), &out);
     request_send_encoded(request, &out, invalid_field);
+}
+
+void api_respond_error(struct request *request, int16_t error, const char *message)
+{
+    void *response = api_response(request);
+    const struct wire_api *api = wire_api_of(request->header.api_key);
+    wire_value_reject(wire_value_of(api->response, request->encode_version, response),
+                      wire_value_of(api->request, request->encode_version, request->body), error,
+                      arena_strdup_or_null(&request->arena, message), &request->arena);
+    request_respond(request, response);
 }
 
 void request_finish(struct request *request)

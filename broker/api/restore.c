@@ -30,20 +30,14 @@ void api_restore_or_claim(struct request *request)
     const void *body = request->header.api_key == WIRE_RESTORE_TOPIC ? request->body : NULL;
     request->state =
         tier != NULL ? restore_request_start(tier, body, on_restore_request_done, request) : NULL;
-    int16_t error = tier != NULL ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_INVALID_REQUEST;
-    struct wire_str why =
-        wire_str(tier != NULL ? "the broker is busy with other restores; try again"
-                              : "the broker has no object store; set "
-                                "remote.log.storage.system.enable and rsm.config.*");
     if (request->state != NULL) {
         request->cancel = cancel_restore_request;
         request->must_finish = true;
-    } else if (body != NULL) {
-        request_respond(
-            request, &(struct restore_topic_response){.error_code = error, .error_message = why});
+    } else if (tier != NULL) {
+        api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                          "the broker is busy with other restores; try again");
     } else {
-        request_respond(request,
-                        &(struct claim_prefix_response){.error_code = error, .error_message = why});
+        api_respond_error(request, KAFKA_INVALID_REQUEST, API_NO_OBJECT_STORE_MESSAGE);
     }
 }
 

@@ -88,21 +88,11 @@ static void on_cancel(struct request *request)
     free_results(request->state);
 }
 
-static void reject(struct request *request, int16_t error, const char *message)
-{
-    void *response = api_response(request);
-    const struct wire_api *api = wire_api_of(request->header.api_key);
-    wire_value_reject(wire_value_of(api->response, request->encode_version, response),
-                      wire_value_of(api->request, request->encode_version, request->body), error,
-                      message, &request->arena);
-    request_respond(request, response);
-}
-
 static void on_abort(struct share_request *attachment, int16_t error)
 {
     struct request *request = CONTAINER_OF(attachment, struct share_call, attachment)->request;
     on_cancel(request);
-    reject(request, error, NULL);
+    api_respond_error(request, error, NULL);
 }
 
 static struct result *add_result(struct share_call *call, const struct share_partition_key *key)
@@ -178,6 +168,11 @@ static struct api_leader finish_result(struct request *request, struct result *r
         out->current_leader.leader_id = leader.id;
         out->current_leader.leader_epoch = leader.epoch;
     }
+    if (request->header.api_key == WIRE_SHARE_ACKNOWLEDGE) {
+        /* respond() copies the result by field name, and this API has only one error. */
+        out->error_code = out->acknowledge_error_code;
+        out->error_message = out->acknowledge_error_message;
+    }
     return leader;
 }
 
@@ -186,7 +181,6 @@ static void build_response(struct share_call *call, struct share_fetch_response 
     struct request *request = call->request;
     merge_results(call);
     size_t count = call->result_count;
-    struct api_leader *leaders = arena_array(&request->arena, count, sizeof *leaders);
     struct share_fetch_response_partition *all = arena_array(&request->arena, count, sizeof *all);
     struct share_fetch_response_topic *topic = NULL;
     response->acquisition_lock_timeout_ms = call->lock_duration_ms;
@@ -198,42 +192,9 @@ static void build_response(struct share_call *call, struct share_fetch_response 
             topic->topic_id = result->key.topic_id;
             topic->partitions.items = &all[i];
         }
-        leaders[i] = finish_result(request, result);
+        int32_t leader_id = finish_result(request, result).id;
+        API_ADD_LEADER_ENDPOINT(request, response->node_endpoints, leader_id);
         topic->partitions.items[topic->partitions.count++] = result->out;
-    }
-    struct api_leader_endpoint *nodes = NULL;
-    int32_t node_count = api_leader_endpoints(request, leaders, (int32_t)count, &nodes);
-    API_ARRAY(request, response->node_endpoints, node_count);
-    for (int32_t i = 0; i < node_count; i++) {
-        response->node_endpoints.items[i] = (struct share_fetch_response_node_endpoint){
-            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
-    }
-}
-
-static void convert_response(struct request *request, const struct share_fetch_response *from,
-                             struct share_acknowledge_response *to)
-{
-    to->acquisition_lock_timeout_ms = from->acquisition_lock_timeout_ms;
-    API_ARRAY(request, to->responses, from->responses.count);
-    for (int32_t i = 0; i < from->responses.count; i++) {
-        const struct share_fetch_response_topic *topic = &from->responses.items[i];
-        to->responses.items[i].topic_id = topic->topic_id;
-        API_ARRAY(request, to->responses.items[i].partitions, topic->partitions.count);
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            const struct share_fetch_response_partition *each = &topic->partitions.items[k];
-            to->responses.items[i].partitions.items[k] =
-                (struct share_acknowledge_response_partition){
-                    each->partition_index,
-                    each->acknowledge_error_code,
-                    each->acknowledge_error_message,
-                    {each->current_leader.leader_id, each->current_leader.leader_epoch}};
-        }
-    }
-    API_ARRAY(request, to->node_endpoints, from->node_endpoints.count);
-    for (int32_t i = 0; i < from->node_endpoints.count; i++) {
-        const struct share_fetch_response_node_endpoint *node = &from->node_endpoints.items[i];
-        to->node_endpoints.items[i] = (struct share_acknowledge_response_node_endpoint){
-            node->node_id, node->host, node->port, node->rack};
     }
 }
 
@@ -243,7 +204,7 @@ static void respond(struct share_call *call)
     detach(call);
     if (call->error != KAFKA_NONE) {
         free_results(call);
-        reject(request, call->error, NULL);
+        api_respond_error(request, call->error, NULL);
         return;
     }
     void *response = api_response(request);
@@ -251,9 +212,10 @@ static void respond(struct share_call *call)
         throttling_charge(request, QUOTA_FETCH, (double)call->bytes);
         build_response(call, response);
     } else {
-        struct share_fetch_response fetched = {0};
+        WIRE_MESSAGE(share_fetch_response, fetched);
         build_response(call, &fetched);
-        convert_response(request, &fetched, response);
+        wire_value_copy(wire_value_of(&wire_share_acknowledge_response, 1, response),
+                        wire_value_of(&wire_share_fetch_response, 1, &fetched), &request->arena);
     }
     free_results(call);
     request_respond(request, response);
@@ -566,15 +528,15 @@ static void handle(struct request *request, const struct share_fetch_request *bo
     bool opens = body->share_session_epoch == SHARE_EPOCH_OPEN;
     const char *invalid = check_request(body);
     if (!shares_are_enabled(request->api->shares)) {
-        reject(request, KAFKA_UNSUPPORTED_VERSION,
-               "share groups are disabled; upgrade the feature share.version");
+        api_respond_error(request, KAFKA_UNSUPPORTED_VERSION,
+                          "share groups are disabled; upgrade the feature share.version");
         return;
     }
     if (invalid != NULL || (opens && (!is_fetch || has_acknowledgements(body)))) {
-        reject(request,
-               invalid != NULL || is_fetch ? KAFKA_INVALID_REQUEST
-                                           : KAFKA_INVALID_SHARE_SESSION_EPOCH,
-               invalid != NULL ? invalid : "a new share session has no records to acknowledge");
+        api_respond_error(
+            request,
+            invalid != NULL || is_fetch ? KAFKA_INVALID_REQUEST : KAFKA_INVALID_SHARE_SESSION_EPOCH,
+            invalid != NULL ? invalid : "a new share session has no records to acknowledge");
         return;
     }
     struct share_call *call = arena_alloc(&request->arena, sizeof *call);
@@ -588,7 +550,7 @@ static void handle(struct request *request, const struct share_fetch_request *bo
         share_session_attach(request->api->shares, &key, &call->attachment, &call->session);
     /* As in Kafka, a client that gets no session waits, so that it does not retry at once. */
     if (call->error != KAFKA_NONE && call->error != KAFKA_SHARE_SESSION_LIMIT_REACHED) {
-        reject(request, call->error, NULL);
+        api_respond_error(request, call->error, NULL);
         return;
     }
     request->state = call;
@@ -607,39 +569,11 @@ void api_share_fetch(struct request *request)
     handle(request, request->body);
 }
 
-static void convert_partition(struct request *request,
-                              const struct share_acknowledge_request_partition *from,
-                              struct share_fetch_request_partition *to)
-{
-    to->partition_index = from->partition_index;
-    API_ARRAY(request, to->acknowledgement_batches, from->acknowledgement_batches.count);
-    for (int32_t i = 0; i < from->acknowledgement_batches.count; i++) {
-        const struct share_acknowledge_request_acknowledgement_batch *batch =
-            &from->acknowledgement_batches.items[i];
-        to->acknowledgement_batches.items[i] = (struct share_fetch_request_acknowledgement_batch){
-            batch->first_offset,
-            batch->last_offset,
-            {batch->acknowledge_types.items, batch->acknowledge_types.count}};
-    }
-}
-
 void api_share_acknowledge(struct request *request)
 {
-    const struct share_acknowledge_request *from = request->body;
     struct share_fetch_request *body = arena_alloc(&request->arena, sizeof *body);
-    *body = (struct share_fetch_request){.group_id = from->group_id,
-                                         .member_id = from->member_id,
-                                         .share_session_epoch = from->share_session_epoch,
-                                         .is_renew_ack = from->is_renew_ack};
-    API_ARRAY(request, body->topics, from->topics.count);
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct share_acknowledge_request_topic *topic = &from->topics.items[i];
-        body->topics.items[i].topic_id = topic->topic_id;
-        API_ARRAY(request, body->topics.items[i].partitions, topic->partitions.count);
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            convert_partition(request, &topic->partitions.items[k],
-                              &body->topics.items[i].partitions.items[k]);
-        }
-    }
+    wire_value_copy(wire_value_of(&wire_share_fetch_request, 1, body),
+                    wire_value_of(&wire_share_acknowledge_request, 1, request->body),
+                    &request->arena);
     handle(request, body);
 }

@@ -22,16 +22,6 @@ struct pending_skip {
     char description[]; /* For the broker's log. */
 };
 
-static void respond(struct request *request, int16_t error, const char *message)
-{
-    struct skip_damage_response *response = api_response(request);
-    response->error_code = error;
-    if (error != KAFKA_NONE) {
-        response->error_message = wire_str(arena_strdup(&request->arena, message));
-    }
-    request_respond(request, response);
-}
-
 static void on_cancel(struct request *request)
 {
     struct pending_skip *skip = request->state;
@@ -44,7 +34,8 @@ static void on_timeout(struct env_timer *timer)
     struct pending_skip *skip = CONTAINER_OF(timer, struct pending_skip, timeout);
     struct request *request = skip->request;
     skip->request = NULL;
-    respond(request, KAFKA_REQUEST_TIMED_OUT, "the log has not finished replacing the range");
+    api_respond_error(request, KAFKA_REQUEST_TIMED_OUT,
+                      "the log has not finished replacing the range");
 }
 
 static int16_t kafka_error_of(enum err error)
@@ -77,7 +68,7 @@ static void on_skipped(void *ctx, enum err error, const struct err_text *text)
     list_remove(&skip->node);
     mem_free(skip);
     if (request != NULL) {
-        respond(request, kafka_error_of(error), message);
+        api_respond_error(request, kafka_error_of(error), error != ERR_NONE ? message : NULL);
     }
 }
 
@@ -111,26 +102,27 @@ void api_skip_damage(struct request *request)
     /* The name was authorized. The id shows that the topic is still the one in the preview. */
     const struct image_topic *topic = api_topic(request->api->image, body->topic, NULL);
     if (topic != NULL && !uuid_equal(&topic->id, &body->topic_id)) {
-        respond(request, KAFKA_INCONSISTENT_TOPIC_ID, "the topic has been deleted and recreated");
+        api_respond_error(request, KAFKA_INCONSISTENT_TOPIC_ID,
+                          "the topic has been deleted and recreated");
         return;
     }
     int16_t error = KAFKA_NONE;
     struct replica *replica = api_replica(request, topic, false, body->partition, &error);
     if (replica == NULL || replica_log(replica) == NULL) {
-        respond(request, replica == NULL ? error : KAFKA_KAFKA_STORAGE_ERROR,
-                "this broker has no online replica of the partition");
+        api_respond_error(request, replica == NULL ? error : KAFKA_KAFKA_STORAGE_ERROR,
+                          "this broker has no online replica of the partition");
         return;
     }
     const struct log_damage *damage = log_damage_from(replica_log(replica), body->first_offset);
     if (damage == NULL || damage->first_offset != body->first_offset ||
         damage->next_offset != body->next_offset) {
-        respond(request, KAFKA_OFFSET_OUT_OF_RANGE,
-                "the replica has no damaged range with exactly these offsets");
+        api_respond_error(request, KAFKA_OFFSET_OUT_OF_RANGE,
+                          "the replica has no damaged range with exactly these offsets");
     } else if (damage->state == LOG_DAMAGE_REPAIRING) {
-        respond(request, KAFKA_OPERATION_NOT_ATTEMPTED, "the range is being repaired");
+        api_respond_error(request, KAFKA_OPERATION_NOT_ATTEMPTED, "the range is being repaired");
     } else if (damage->state == LOG_DAMAGE_SOURCE_UNAVAILABLE && !body->accept_unavailable_source) {
-        respond(request, KAFKA_OPERATION_NOT_ATTEMPTED,
-                "a replica that may have an intact copy cannot be reached");
+        api_respond_error(request, KAFKA_OPERATION_NOT_ATTEMPTED,
+                          "a replica that may have an intact copy cannot be reached");
     } else {
         start_skip(request, replica);
     }

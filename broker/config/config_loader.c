@@ -130,11 +130,6 @@ static const char *find_setting(void *ctx, const char *name)
     return entry != NULL ? entry->value : NULL;
 }
 
-static const char *find_environment(void *ctx, const char *name)
-{
-    return loader_getenv(ctx, name);
-}
-
 static char *read_text(void *ctx, const char *path, struct err_text *text)
 {
     return loader_read_text(ctx, path, text);
@@ -155,7 +150,7 @@ static void report_warning(void *ctx, const char *message)
 static const char *resolve_variables(struct config_loader *loader, const struct config_entry *entry,
                                      struct err_text *text)
 {
-    const struct config_providers providers = {&loader->arena, find_setting, find_environment,
+    const struct config_providers providers = {&loader->arena, find_setting, loader_find_variable,
                                                read_text,      found_secret, report_warning,
                                                loader};
     const struct setting_def *def =

@@ -128,8 +128,7 @@ static bool variable_contains(const struct config_loader *loader, const char *na
 static bool is_readable(const struct config_loader *loader, const char *path, struct err_text *text)
 {
     LOCAL_BYTES(contents);
-    enum err error = loader->sources->read_file(loader->sources->ctx, path, &contents, text);
-    return error == ERR_NONE;
+    return loader->sources->read_file(loader->sources->ctx, path, &contents, text) == ERR_NONE;
 }
 
 /* The image uses these variables only if an advertised listener's name ends in SSL, and those of
@@ -163,14 +162,14 @@ static void add_secret_file(struct config_loader *loader, const char *variable, 
     }
 }
 
-static const char *get_variable(void *loader, const char *name)
+const char *loader_find_variable(void *loader, const char *name)
 {
     return loader_getenv(loader, name);
 }
 
 char *loader_java_options(struct config_loader *loader)
 {
-    return jvm_options_from(&loader->arena, get_variable, loader);
+    return jvm_options_from(&loader->arena, loader_find_variable, loader);
 }
 
 static void add_jaas_option(struct config_loader *loader)

@@ -109,8 +109,7 @@ static const char *remove_repetitions(struct setting_list list, const char *valu
             bytes_printf(&joined, "%s%s", count++ > 0 ? "," : "", list.items[i]);
         }
     }
-    value = count < list.count ? arena_strdup(arena, (const char *)joined.data) : value;
-    return value;
+    return count < list.count ? arena_strdup(arena, (const char *)joined.data) : value;
 }
 
 const char *leniency_adjust(struct config_loader *loader, const struct config_entry *entry,

@@ -37,6 +37,7 @@ void loader_found_secret(const struct config_loader *loader, const char *path, c
 
 /* Returns the value of an environment variable, or NULL. */
 const char *loader_getenv(const struct config_loader *loader, const char *name);
+const char *loader_find_variable(void *loader, const char *name); /* the same, as a callback */
 void loader_add_environment(struct config_loader *loader);
 /* Returns the JVM options that Kafka would get from the environment, separated by spaces. */
 char *loader_java_options(struct config_loader *loader);

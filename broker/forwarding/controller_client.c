@@ -241,28 +241,18 @@ static void on_remote(void *ctx, const struct client_result *reply)
         env_warn(pending->client->env, "%s", reply->error_message);
         fail(pending, KAFKA_UNSUPPORTED_VERSION,
              "the active controller does not support this request");
-        return;
-    }
-    if (reply->error != ERR_NONE) {
-        schedule_retry(pending);
-        return;
-    }
-    if (pending->envelope != NULL) {
+    } else if (reply->error == ERR_NONE && pending->envelope != NULL) {
         on_envelope(pending, reply->response);
-        return;
-    }
-    if (is_from_inactive_controller(outer->api_key, reply)) {
+    } else if (reply->error != ERR_NONE || is_from_inactive_controller(outer->api_key, reply)) {
         schedule_retry(pending);
-        return;
-    }
-    if (!copy_response(outer, reply)) {
+    } else if (!copy_response(outer, reply)) {
         env_warn(pending->client->env,
                  "controller %" PRId32 " sent a malformed %s response; retrying", pending->leader,
                  wire_api_of(outer->api_key)->name);
         schedule_retry(pending);
-        return;
+    } else {
+        finish(pending, KAFKA_NONE);
     }
-    finish(pending, KAFKA_NONE);
 }
 
 /* Returns a connection to the leader's controller listener, or NULL if its address is unknown. The
@@ -410,8 +400,7 @@ static int64_t call_timeout_ms(const struct controller_client *client, const str
         return settings_int(client->settings->values, "broker.session.timeout.ms") / 2;
     }
     const struct wire_message *schema = wire_api_of(call->api_key)->request;
-    struct wire_value request = wire_value_of(
-        schema, call->version, arena_dup(call->arena, call->request, wire_message_size(schema)));
+    struct wire_value request = wire_value_view(schema, call->version, call->request);
     const int32_t *timeout_ms = wire_value_field(request, "timeout_ms").at;
     return timeout_ms != NULL ? *timeout_ms : CALL_MS;
 }

@@ -12,7 +12,6 @@
 static struct wire_bytes address_of(const char *host, struct arena *arena)
 {
     uint8_t *bytes = arena_alloc(arena, 16);
-    memset(bytes, 0, 16);
     bool v6 = inet_pton(AF_INET6, host, bytes) == 1;
     if (!v6) {
         inet_pton(AF_INET, host, bytes);
@@ -25,7 +24,6 @@ struct envelope_request *envelope_wrap(const struct api_call *call, struct arena
     const struct request *client = call->client;
     ASSERT(client != NULL && client->frame != NULL);
     struct envelope_request *envelope = arena_alloc(arena, sizeof *envelope);
-    wire_defaults(&wire_envelope_request, envelope);
     envelope->request_data = (struct wire_bytes){client->frame->data, (int32_t)client->frame->size};
     envelope->request_principal = principal_serialize(client->context.principal, arena);
     envelope->client_host_address = address_of(client->context.peer.host, arena);

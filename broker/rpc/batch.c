@@ -94,10 +94,9 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 {
     struct batch_queue *queue = CONTAINER_OF(call, struct batch_queue, call);
     struct rpc_batcher *batcher = queue->batcher;
-    struct list *node;
-    while ((node = list_pop(&queue->sent)) != NULL) {
-        entry_of(node)->queue = NULL;
-        end_attempt(entry_of(node), result);
+    LIST_DRAIN(entry, &queue->sent, struct rpc_entry, node) {
+        entry->queue = NULL;
+        end_attempt(entry, result);
     }
     arena_free(&queue->arena);
     if (result->error != ERR_NONE) {
@@ -215,9 +214,8 @@ static void on_flush(struct env_post *post)
     struct list unrouted;
     list_init(&unrouted);
     list_splice(&unrouted, &batcher->unrouted);
-    struct list *next;
-    while ((next = list_pop(&unrouted)) != NULL) {
-        route(entry_of(next));
+    LIST_DRAIN(entry, &unrouted, struct rpc_entry, node) {
+        route(entry);
     }
     LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
         if (list_empty(&queue->sent) && list_empty(&queue->waiting)) {
@@ -230,12 +228,8 @@ static void on_flush(struct env_post *post)
 
 static bool has_moved_entry(struct batch_queue *queue)
 {
-    LIST_FOREACH(node, &queue->sent) {
-        if (find_destination(entry_of(node)) != queue->call.broker_id) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(entry, &queue->sent, struct rpc_entry, node,
+                     find_destination(entry) != queue->call.broker_id) != NULL;
 }
 
 /* A former leader may be frozen, in which case only the timeout would end its requests. */

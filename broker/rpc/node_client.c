@@ -49,18 +49,14 @@ struct node_client {
 
 static void arm_timer(struct node_client *client);
 
-static void complete_request(struct queued_request *request, const struct client_result *reply)
+static void complete_request(void *ctx, const struct client_result *reply)
 {
+    struct queued_request *request = ctx;
     list_remove(&request->node);
     if (!request->cancelled) {
         request->original.done(request->original.ctx, reply);
     }
     mem_free(request);
-}
-
-static void on_response(void *ctx, const struct client_result *reply)
-{
-    complete_request(ctx, reply);
 }
 
 static void fail_requests(struct node_client *client, struct list *list, enum err error,
@@ -94,8 +90,7 @@ static void fail_connection(struct node_client *client, enum err error, const ch
 
 static void send_waiting(struct node_client *client)
 {
-    while (client->protocol != NULL && client_conn_ready(client->protocol) &&
-           !list_empty(&client->waiting)) {
+    while (node_client_is_ready(client) && !list_empty(&client->waiting)) {
         struct queued_request *request =
             CONTAINER_OF(client->waiting.next, struct queued_request, node);
         list_remove(&request->node);
@@ -105,7 +100,7 @@ static void send_waiting(struct node_client *client)
         }
         list_push(&client->in_flight, &request->node);
         struct client_request outgoing = request->original;
-        outgoing.done = on_response;
+        outgoing.done = complete_request;
         outgoing.ctx = request;
         struct err_text text = {""};
         enum err error =
@@ -329,13 +324,6 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
     return client;
 }
 
-static void free_requests(struct list *list)
-{
-    LIST_DRAIN(request, list, struct queued_request, node) {
-        mem_free(request);
-    }
-}
-
 void node_client_free(struct node_client *client)
 {
     if (client == NULL) {
@@ -346,8 +334,10 @@ void node_client_free(struct node_client *client)
     }
     client_conn_free(client->protocol);
     client_credentials_free(client->credentials);
-    free_requests(&client->waiting);
-    free_requests(&client->in_flight);
+    list_splice(&client->waiting, &client->in_flight);
+    LIST_DRAIN(request, &client->waiting, struct queued_request, node) {
+        mem_free(request);
+    }
     env_timer_cancel(client->env, &client->timer);
     env_post_cancel(client->env, &client->post);
     mem_free(client->host);
@@ -360,7 +350,7 @@ void node_client_send(struct node_client *client, const struct client_request *r
     ASSERT(request->done != NULL && request->timeout_ms > 0);
     struct queued_request *queued = MEM_NEW(struct queued_request, .original = *request);
     list_push(&client->waiting, &queued->node);
-    if (client->protocol != NULL && client_conn_ready(client->protocol)) {
+    if (node_client_is_ready(client)) {
         env_post(client->env, &client->post);
     } else {
         arm_timer(client);

@@ -169,8 +169,7 @@ static void describe_topic(struct pending_creation *topic, const struct topic_cr
         topic->replication_setting = "default.replication.factor";
         out->replication_factor = (int16_t)creation_default(values, topic->replication_setting);
     }
-    out->configs.count = creation->config_count;
-    ITEMS_RESERVE_EXACT(arena, out->configs, out->configs.count);
+    ITEMS_NEW_EXACT(arena, out->configs, creation->config_count);
     for (int32_t i = 0; i < creation->config_count; i++) {
         out->configs.items[i].name = wire_str(wire_str_dup(arena, creation->configs[i].name));
         out->configs.items[i].value = wire_str(wire_str_dup(arena, creation->configs[i].value));
@@ -183,9 +182,7 @@ static const void *build_request(struct pending_creation *topic,
     const struct internal_topic *internal = find_internal_topic(topic->name);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);
     wire_defaults(&wire_create_topics_request, request);
-    request->topics.count = 1;
-    request->topics.items = arena_alloc(&topic->arena, sizeof *request->topics.items);
-    request->topics.items->name = wire_str(topic->name);
+    ITEMS_NEW_EXACT(&topic->arena, request->topics, 1)->name = wire_str(topic->name);
     if (internal != NULL) {
         describe_internal_topic(topic, internal, request->topics.items);
     } else {

@@ -35,10 +35,8 @@ static void drop(struct share_partition *p, bool was_wasted)
     }
     p->group->shares->read_ahead_bytes -= held_bytes(ahead);
     list_remove(&ahead->node);
-    buf_unref(ahead->bytes);
-    mem_free(ahead->batches);
-    ahead->bytes = NULL;
-    ahead->batches = NULL;
+    RELEASE_AND_NULL(buf_unref, ahead->bytes);
+    MEM_FREE_AND_NULL(ahead->batches);
     ahead->batch_count = 0;
 }
 

@@ -229,13 +229,10 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
 int16_t share_session_attach(struct shares *shares, const struct share_session_key *key,
                              struct share_request *request, struct share_session **out)
 {
-    struct share_group *group = NULL;
-    struct share_session *session = NULL;
     ASSERT(key->group_id.size > 0 && key->member_id.size > 0);
-    HASH_FIND(hh, shares->groups, key->group_id.data, (size_t)key->group_id.size, group);
-    if (group != NULL) {
-        HASH_FIND(hh, group->sessions, key->member_id.data, (size_t)key->member_id.size, session);
-    }
+    struct share_group *group = HASH_GET(shares->groups, key->group_id.data, key->group_id.size);
+    struct share_session *session =
+        group != NULL ? HASH_GET(group->sessions, key->member_id.data, key->member_id.size) : NULL;
     bool opens = key->epoch == SHARE_EPOCH_OPEN;
     if (session == NULL && opens) {
         session = session_new(shares, group, key);

@@ -20,15 +20,6 @@ static const void *next_changed(const struct client_listing *r, const struct hea
     return entry;
 }
 
-static int32_t count_changed(const struct client_listing *r, const struct heavy_hitters *table)
-{
-    int32_t count = 0;
-    for (uint32_t position = 0; next_changed(r, table, &position) != NULL;) {
-        count++;
-    }
-    return count;
-}
-
 static struct describe_statistics_response_client_counters counters_of(struct client_counters from)
 {
     return (struct describe_statistics_response_client_counters){.requests = from.requests,
@@ -61,13 +52,10 @@ static void add_report(const struct client_listing *r, const struct client_repor
 static void add_clients(const struct client_listing *r,
                         struct describe_statistics_response_client_section *out)
 {
-    int32_t count = count_changed(r, &r->table->clients);
-    API_ARRAY(r->request, out->clients, count);
     uint32_t position = 0;
-    int32_t i = 0;
     for (const struct client_entry *c;
          (c = next_changed(r, &r->table->clients, &position)) != NULL;) {
-        out->clients.items[i++] = (struct describe_statistics_response_client){
+        *API_APPEND(r->request, out->clients) = (struct describe_statistics_response_client){
             .slot = c->base.slot,
             .entry_id = c->base.id,
             .created_ms = c->base.created_ms - r->started_ms,
@@ -84,15 +72,13 @@ static void add_clients(const struct client_listing *r,
             .last_error = c->error,
             .last_error_api_key = c->error_api_key,
             .last_error_ms = c->error == KAFKA_NONE ? 0 : c->error_ms - r->started_ms};
-        add_report(r, &c->report, &out->clients.items[i - 1]);
+        add_report(r, &c->report, &out->clients.items[out->clients.count - 1]);
     }
 }
 
 static void add_partitions(const struct client_listing *r,
                            struct describe_statistics_response_client_section *out)
 {
-    int32_t count = count_changed(r, &r->table->partitions);
-    API_RESERVE(r->request, out->partitions, count);
     uint32_t position = 0;
     for (const struct client_partition *p;
          (p = next_changed(r, &r->table->partitions, &position)) != NULL;) {
@@ -101,7 +87,7 @@ static void add_partitions(const struct client_listing *r,
             !api_is_allowed(r->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
             continue;
         }
-        out->partitions.items[out->partitions.count++] =
+        *API_APPEND(r->request, out->partitions) =
             (struct describe_statistics_response_client_partition){
                 .slot = p->base.slot,
                 .entry_id = p->base.id,

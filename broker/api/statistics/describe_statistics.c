@@ -28,14 +28,9 @@ enum { SECTION_COUNT = ARRAY_LENGTH(sections) };
 void api_statistics_apply(struct api_context *api, const struct image_delta *delta)
 {
     struct api_statistics *statistics = &api->statistics;
-    bool has_acl = false;
-    bool has_new_topic = false;
-    for (size_t i = 0; i < delta->entry_count; i++) {
-        has_acl |= api->authorizer != NULL && delta->entries[i].kind == IMAGE_ACL;
-    }
-    for (size_t i = 0; i < delta->topic_count; i++) {
-        has_new_topic |= delta->topics[i]->created;
-    }
+    bool has_acl = api->authorizer != NULL &&
+                   ARRAY_ANY(entry, delta->entries, delta->entry_count, entry->kind == IMAGE_ACL);
+    bool has_new_topic = ARRAY_ANY(topic, delta->topics, delta->topic_count, (*topic)->created);
     /* A broker's state decides which replicas Metadata lists as offline. */
     statistics->topics_version += has_acl || delta->topic_count > 0 || delta->broker_count > 0;
     statistics->brokers_version += has_acl || delta->broker_count > 0;
@@ -160,16 +155,14 @@ static bool step(struct request *request)
 void api_describe_statistics(struct request *request)
 {
     const struct describe_statistics_request *body = request->body;
-    struct describe_statistics_response *response = api_response(request);
     if (body->max_entries < 0) {
-        response->error_code = KAFKA_INVALID_REQUEST;
-        response->error_message = wire_str("max_entries is negative; use 0 for the broker's limit");
-        request_respond(request, response);
+        api_respond_error(request, KAFKA_INVALID_REQUEST,
+                          "max_entries is negative; use 0 for the broker's limit");
         return;
     }
     struct statistics_call *call = arena_alloc(&request->arena, sizeof *call);
     call->request = request;
-    call->response = response;
+    call->response = api_response(request);
     call->cursor = decode_cursor(body->cursor, request->api->statistics.incarnation);
     call->may_describe_cluster =
         api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);

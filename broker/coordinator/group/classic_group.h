@@ -122,8 +122,6 @@ void member_rename(struct member *member, const char *id);
 void member_free(struct member *member);
 /* The functions that set protocols or the assignment also charge the member's other fields. */
 void member_set_protocols(struct member *member, const struct join_group_request *request);
-void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
-                         int32_t size);
 /* Returns the memory that a JoinGroup request adds, or slightly more. `member` is NULL for a new
  * member, and `group` for a new group. */
 int64_t member_join_bytes(const struct classic_group *group, const struct member *member,

@@ -57,11 +57,8 @@ void group_fill_join_error(struct coordinator_call *call, int16_t error, const c
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
     response->error_code = error;
-    response->generation_id = -1;
-    response->leader = wire_str("");
     response->protocol_name = call->api_version >= 7 ? WIRE_STR_NULL : wire_str("");
     response->member_id = coordinator_call_str(call, member_id);
-    response->members.count = 0;
 }
 
 static void reject_join(struct coordinator_call *call, int16_t error)
@@ -102,7 +99,6 @@ static void fill_join(const struct member *member, struct coordinator_call *call
     response->protocol_name = coordinator_call_str(call, group->protocol_name);
     response->leader = coordinator_call_str(call, group->leader_id);
     response->member_id = coordinator_call_str(call, member->id);
-    response->members.count = 0;
     if (strcmp(member->id, group->leader_id) == 0) {
         fill_members(group, call, response);
     }

@@ -45,17 +45,13 @@ static int16_t leave_one(struct classic_group *group, struct wire_str member_id,
         pending_free(pending);
         return KAFKA_NONE;
     }
-    struct member *member = NULL;
-    if (instance_id.size >= 0) {
-        member = member_find_instance(group, instance_id);
-        if (member != NULL && member_id.size > 0 && !wire_str_is(member_id, member->id)) {
-            return KAFKA_FENCED_INSTANCE_ID;
-        }
-    } else {
-        member = member_find(group, member_id);
-    }
+    struct member *member = instance_id.size >= 0 ? member_find_instance(group, instance_id)
+                                                  : member_find(group, member_id);
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    if (instance_id.size >= 0 && member_id.size > 0 && !wire_str_is(member_id, member->id)) {
+        return KAFKA_FENCED_INSTANCE_ID;
     }
     env_info(group->shard->service->env, "group %s: member %s left the group", group->id,
              member->id);
@@ -67,7 +63,6 @@ void group_leave(struct groups *service, struct coordinator_call *call)
 {
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
-    wire_defaults(&wire_leave_group_response, response);
     int16_t error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {

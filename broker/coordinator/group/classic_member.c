@@ -222,19 +222,6 @@ void member_set_protocols(struct member *member, const struct join_group_request
     recharge_member(member);
 }
 
-void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
-                         int32_t size)
-{
-    free_protocols(member);
-    member->protocols = mem_array(1, sizeof *member->protocols);
-    member->protocol_count = 1;
-    member->protocols[0].name = mem_strdup(name);
-    member->protocols[0].metadata = mem_dup(metadata, (size_t)size);
-    member->protocols[0].metadata_size = size;
-    count_protocols(member);
-    recharge_member(member);
-}
-
 static int64_t new_member_bytes(const struct classic_group *group,
                                 const struct coordinator_call *call)
 {
@@ -407,23 +394,16 @@ const char *group_choose_protocol(const struct classic_group *group)
 int16_t group_check_member(struct classic_group *group, struct wire_str member_id,
                            struct wire_str instance_id, int32_t generation, struct member **out)
 {
-    struct member *member = NULL;
-    if (instance_id.size >= 0) {
-        member = member_find_instance(group, instance_id);
-        if (member == NULL) {
-            return KAFKA_UNKNOWN_MEMBER_ID;
-        }
-        if (!wire_str_is(member_id, member->id)) {
-            /* The static member's ID does not match, which normally fences it. After a coordinator
-             * failover, however, the stored ID may be the outdated one, because new IDs are written
-             * only when a rebalance completes. In that case make the member rejoin. */
-            return member->unconfirmed ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
-        }
-    } else {
-        member = member_find(group, member_id);
-    }
+    struct member *member = instance_id.size >= 0 ? member_find_instance(group, instance_id)
+                                                  : member_find(group, member_id);
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    if (instance_id.size >= 0 && !wire_str_is(member_id, member->id)) {
+        /* The static member's ID does not match, which normally fences it. After a coordinator
+         * failover, however, the stored ID may be the outdated one, because new IDs are written
+         * only when a rebalance completes. In that case make the member rejoin. */
+        return member->unconfirmed ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
     }
     member->unconfirmed = false;
     if (generation != group->generation) {

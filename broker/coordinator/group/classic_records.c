@@ -91,8 +91,9 @@ static void load_member(struct classic_group *group, const struct group_metadata
         from->rebalance_timeout >= 0 ? from->rebalance_timeout : from->session_timeout;
     member->session_timeout_ms = from->session_timeout;
     if (group->protocol_name != NULL) {
-        int32_t size = from->subscription.size > 0 ? from->subscription.size : 0;
-        member_set_protocol(member, group->protocol_name, from->subscription.data, size);
+        struct join_group_request_protocol protocol = {wire_str(group->protocol_name),
+                                                       from->subscription};
+        member_set_protocols(member, &(struct join_group_request){.protocols = {&protocol, 1}});
     }
     member_set_assignment(member, from->assignment.data, from->assignment.size);
 }

@@ -14,7 +14,6 @@ void group_fill_sync_error(struct coordinator_call *call, int16_t error)
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->error_code = error;
-    response->assignment.size = 0;
 }
 
 static void reject_sync(struct coordinator_call *call, int16_t error)
@@ -40,7 +39,6 @@ void group_respond_sync(struct member *member, int16_t error)
     }
     ASSERT(group->state == GROUP_STABLE && member->synced);
     struct sync_group_response *response = call->response;
-    wire_defaults(&wire_sync_group_response, response);
     response->protocol_type = coordinator_call_str(call, group->protocol_type);
     response->protocol_name = coordinator_call_str(call, group->protocol_name);
     response->assignment.data =
@@ -192,7 +190,6 @@ void group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
-    wire_defaults(&wire_heartbeat_response, response);
     int16_t error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {

@@ -76,7 +76,6 @@ struct group_listing {
     struct filter states;
     struct filter types;
     struct coordinator_listing position;
-    size_t capacity;
 };
 
 /* Visits one group. Returns false at the end. */
@@ -93,8 +92,7 @@ static bool list_next_group(struct coordinator_call *call)
     struct group_summary summary = group->type->summarize(group);
     if (filter_selects(&listing->states, summary.state) &&
         filter_selects(&listing->types, group->type->name)) {
-        __typeof__(response->groups.items) out =
-            PUSH_ITEM(call->arena, response->groups, listing->capacity);
+        __typeof__(response->groups.items) out = PUSH_ITEM(call->arena, response->groups);
         out->group_id = coordinator_call_str(call, group->id);
         out->protocol_type = coordinator_call_str(call, summary.protocol_type);
         out->group_state = wire_str(summary.state);
@@ -133,7 +131,6 @@ void group_list(struct groups *service, struct coordinator_call *call)
         .service = service,
         .states = {.entries = request->states_filter.items, .count = request->states_filter.count},
         .types = {.entries = request->types_filter.items, .count = request->types_filter.count}};
-    wire_defaults(&wire_list_groups_response, call->response);
     call->state = listing;
     call->cancel = cancel_listing;
     continue_listing(call);
@@ -150,19 +147,10 @@ struct wire_str group_not_found_message(struct coordinator_call *call, struct gr
         arena_printf(call->arena, "Group %.*s is not a %s group.", shown, id.data, type_name));
 }
 
-static void describe_one(struct group_loop *loop, struct coordinator_call *call)
+static void describe_one(struct coordinator_call *call, struct describe_groups_response_group *out)
 {
-    int32_t index = loop->index;
-    const struct describe_groups_request *request = call->request;
-    struct describe_groups_response *response = call->response;
-    __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
-    struct wire_str id = request->groups.items[index];
-    out->group_id = id;
-    out->group_state = wire_str("");
-    out->protocol_type = wire_str("");
-    out->protocol_data = wire_str("");
-    out->authorized_operations = INT32_MIN;
-    out->error_message = WIRE_STR_NULL;
+    struct group_loop *loop = call->state;
+    struct wire_str id = out->group_id;
     struct group_shard *shard = groups_find_shard(loop->service, id, &out->error_code);
     if (shard == NULL) {
         return;
@@ -193,11 +181,13 @@ static bool describe_entry(struct coordinator_call *call)
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
     struct group_loop *loop = call->state;
-    describe_one(loop, call);
-    if (response->groups.items[loop->index].error_code == KAFKA_NONE) {
-        response->groups.items[loop->index].authorized_operations =
-            kafka_operations(request->include_authorized_operations, KAFKA_GROUP_OPERATIONS);
-    }
+    struct describe_groups_response_group *out = &response->groups.items[loop->index];
+    out->group_id = request->groups.items[loop->index];
+    out->error_message = WIRE_STR_NULL;
+    describe_one(call, out);
+    out->authorized_operations =
+        kafka_operations(request->include_authorized_operations && out->error_code == KAFKA_NONE,
+                         KAFKA_GROUP_OPERATIONS);
     return true;
 }
 
@@ -205,7 +195,6 @@ void group_describe(struct groups *service, struct coordinator_call *call)
 {
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
-    wire_defaults(&wire_describe_groups_response, response);
     ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
     group_loop_new(service, call, sizeof(struct group_loop), request->groups.count, describe_entry);
     group_loop_run(call);
@@ -310,15 +299,13 @@ static bool delete_entry(struct coordinator_call *call)
     __typeof__(response->results.items) out = &response->results.items[response->results.count];
     out->group_id = id;
     out->error_message = WIRE_STR_NULL;
-    struct group_shard *shard;
-    struct group *group;
+    struct group_shard *shard = NULL;
+    struct group *group = NULL;
     if (deletion->in_progress) {
         group = group_removal_find(service, call, id);
         shard = group != NULL ? group->shard : NULL;
         out->error_code = KAFKA_NOT_COORDINATOR;
     } else if (deletion->is_preparing && deletion->wait.error != KAFKA_NONE) {
-        shard = NULL;
-        group = NULL;
         out->error_code = deletion->wait.error;
     } else {
         shard = groups_find_shard(service, id, &out->error_code);
@@ -368,7 +355,6 @@ void group_delete(struct groups *service, struct coordinator_call *call)
 {
     const struct delete_groups_request *request = call->request;
     struct delete_groups_response *response = call->response;
-    wire_defaults(&wire_delete_groups_response, response);
     ALLOC_ITEMS(call->arena, response->results, request->groups_names.count);
     response->results.count = 0;
     struct group_deletion *deletion =

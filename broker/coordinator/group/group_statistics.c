@@ -92,7 +92,7 @@ add_group(struct group_reader *reader, const char *id, int32_t offsets_partition
         return NULL;
     }
     struct describe_statistics_response_group *out =
-        PUSH_ITEM(reader->arena, reader->response->groups, reader->group_capacity);
+        PUSH_ITEM(reader->arena, reader->response->groups);
     *out = (struct describe_statistics_response_group){
         .group_id = copy_string(reader, id),
         .error_code = may_describe ? KAFKA_NONE : KAFKA_GROUP_AUTHORIZATION_FAILED,
@@ -134,10 +134,9 @@ bool group_reader_begin(struct group_reader *reader)
         }
     }
     bool begins = change_table_begin(&reader->groups->changes.table, reader->cursor);
-    size_t capacity = 0;
     for (struct coordinator_shard *base = shards; base != NULL; base = base->hh.next) {
         if (is_in_pass(reader, group_shard_of(base))) {
-            *PUSH_ITEM(reader->arena, reader->response->loaded_offsets_partitions, capacity) =
+            *PUSH_ITEM(reader->arena, reader->response->loaded_offsets_partitions) =
                 base->partition;
         }
     }
@@ -169,7 +168,6 @@ static void begin_group(struct group_reader *reader, const struct group *group)
     reader->slot = group->offsets.change_slot;
     reader->created_version = group->created_version;
     reader->topic = WIRE_STR_NULL;
-    reader->topic_capacity = 0;
 }
 
 static void add_offset(struct group_reader *reader, struct describe_statistics_response_group *out,
@@ -177,17 +175,15 @@ static void add_offset(struct group_reader *reader, struct describe_statistics_r
 {
     if (out->topics.count == 0 ||
         out->topics.items[out->topics.count - 1].name.data != reader->topic.data) {
-        PUSH_ITEM(reader->arena, out->topics, reader->topic_capacity)->name = reader->topic;
-        reader->offset_capacity = 0;
+        PUSH_ITEM(reader->arena, out->topics)->name = reader->topic;
     }
     struct describe_statistics_response_group_topic *topic =
         &out->topics.items[out->topics.count - 1];
-    *PUSH_ITEM(reader->arena, topic->offsets, reader->offset_capacity) =
-        (struct describe_statistics_response_offset){
-            .partition = offset->partition,
-            .committed_offset = offset->value.offset,
-            .commit_time_ms = offset->value.commit_timestamp_ms,
-            .commit_interval_ms = offset->value.commit_interval_ms};
+    *PUSH_ITEM(reader->arena, topic->offsets) = (struct describe_statistics_response_offset){
+        .partition = offset->partition,
+        .committed_offset = offset->value.offset,
+        .commit_time_ms = offset->value.commit_timestamp_ms,
+        .commit_interval_ms = offset->value.commit_interval_ms};
     reader->entry_count++;
 }
 

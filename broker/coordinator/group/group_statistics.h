@@ -29,9 +29,6 @@ struct group_reader {
     struct wire_str topic;  /* Null before the group's first topic. */
     int32_t last_partition; /* Valid if is_in_topic. */
     bool is_in_topic;
-    size_t group_capacity;
-    size_t topic_capacity;
-    size_t offset_capacity;
 };
 
 /* Begins or resumes the cursor's pass. Returns true if it begins a full listing. */

@@ -253,7 +253,6 @@ void group_offset_commit(struct groups *service, struct coordinator_call *call)
                             .has_group_errors = call->api_version >= 9,
                             .retention_ms = request->retention_time_ms,
                             .account = call->account};
-    wire_defaults(&wire_offset_commit_response, response);
     begin_commit(&commit);
     ADD_OFFSETS(&commit, call->arena, request, response)
     finish_commit(&commit, call, fail_commit);
@@ -278,7 +277,6 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
                             .has_group_errors = call->api_version >= 6,
                             .retention_ms = -1,
                             .account = call->account};
-    wire_defaults(&wire_txn_offset_commit_response, response);
     begin_commit(&commit);
     if (call->rejection != KAFKA_NONE) {
         commit.error = call->rejection;

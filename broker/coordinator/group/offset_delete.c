@@ -253,7 +253,6 @@ void group_offset_delete(struct groups *service, struct coordinator_call *call)
     d->service = service;
     d->call = call;
     call->state = d;
-    wire_defaults(&wire_offset_delete_response, call->response);
     continue_offset_deletion(call);
 }
 

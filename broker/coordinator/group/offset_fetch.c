@@ -17,13 +17,7 @@ struct requested_topic {
     int16_t error;
 };
 
-struct fetched_offset {
-    int32_t partition;
-    int64_t offset;
-    int32_t leader_epoch;
-    struct wire_str metadata;
-    int16_t error;
-};
+typedef struct offset_fetch_response_group_partition fetched_offset;
 
 /* The position within one group of the request. */
 struct group_position {
@@ -31,7 +25,6 @@ struct group_position {
     uint64_t id_hash;        /* 0 until it is needed. */
     int32_t requested_count; /* The number of requested topics, or -1 for all that have offsets. */
     int32_t next_topic;
-    size_t topic_capacity;
     struct requested_topic topic;
     int32_t next_partition;
 };
@@ -64,22 +57,22 @@ static bool is_first_metadata(struct fetch *fetch, int32_t partition)
 }
 
 /* Returns the group's committed offset for one partition of the current topic. */
-static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_t partition)
+static fetched_offset lookup_offset(struct coordinator_call *call, int32_t partition)
 {
     const struct offset_fetch_request *request = call->request;
     struct fetch *fetch = call->state;
     struct wire_str topic = fetch->at.topic.name;
     bool require_stable = request->require_stable;
-    struct fetched_offset found = {partition, -1, -1, wire_str(""), fetch->error};
+    fetched_offset found = {partition, -1, -1, wire_str(""), fetch->error};
     if (fetch->at.topic.error != KAFKA_NONE) {
-        found.error = fetch->at.topic.error;
+        found.error_code = fetch->at.topic.error;
         return found;
     }
     const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
     /* A consumer that got no offset would apply auto.offset.reset, and never ask again. */
     if (current != NULL && restores_is_pending(fetch->loop.service->image, &current->id)) {
-        found.error = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
-                                             : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        found.error_code = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
+                                                  : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         return found;
     }
     const struct committed_offset *offset =
@@ -88,14 +81,14 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
         return found;
     }
     if (require_stable && offset->pending != NULL) {
-        found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+        found.error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
     if (held_offsets_is_hidden(offset, current)) {
         return found; /* The offset belongs to an earlier topic with the same name. */
     }
-    found.offset = offset->value.offset;
-    found.leader_epoch = offset->value.leader_epoch;
+    found.committed_offset = offset->value.offset;
+    found.committed_leader_epoch = offset->value.leader_epoch;
     if (offset->value.metadata != NULL &&
         (fetch->at.requested_count < 0 || is_first_metadata(fetch, partition))) {
         found.metadata = coordinator_call_str(call, offset->value.metadata);
@@ -181,14 +174,12 @@ static bool begin_next_topic(struct coordinator_call *call)
         return true; /* The topic is hidden, or has only pending commits. */
     }
     if (call->api_version < 8) {
-        __typeof__(response->topics.items) out =
-            PUSH_ITEM(call->arena, response->topics, at->topic_capacity);
+        __typeof__(response->topics.items) out = PUSH_ITEM(call->arena, response->topics);
         out->name = at->topic.name;
         ALLOC_ITEMS(call->arena, out->partitions, at->topic.count);
     } else {
         __typeof__(response->groups.items) group = &response->groups.items[fetch->loop.index];
-        __typeof__(group->topics.items) out =
-            PUSH_ITEM(call->arena, group->topics, at->topic_capacity);
+        __typeof__(group->topics.items) out = PUSH_ITEM(call->arena, group->topics);
         out->name = at->topic.name;
         out->topic_id = at->topic.topic_id;
         ALLOC_ITEMS(call->arena, out->partitions, at->topic.count);
@@ -196,27 +187,20 @@ static bool begin_next_topic(struct coordinator_call *call)
     return true;
 }
 
-#define SET_PARTITION(topics, index, found)                                                        \
-    do {                                                                                           \
-        __typeof__((topics).items->partitions.items) out_ =                                        \
-            &(topics).items[(topics).count - 1].partitions.items[index];                           \
-        out_->partition_index = (found).partition;                                                 \
-        out_->committed_offset = (found).offset;                                                   \
-        out_->committed_leader_epoch = (found).leader_epoch;                                       \
-        out_->metadata = (found).metadata;                                                         \
-        out_->error_code = (found).error;                                                          \
-    } while (0)
-
 static void fetch_next_partition(struct coordinator_call *call)
 {
     struct offset_fetch_response *response = call->response;
     struct fetch *fetch = call->state;
     int32_t index = fetch->at.next_partition++;
-    struct fetched_offset found = lookup_offset(call, fetch->at.topic.partitions[index]);
+    fetched_offset found = lookup_offset(call, fetch->at.topic.partitions[index]);
     if (call->api_version < 8) {
-        SET_PARTITION(response->topics, index, found);
+        response->topics.items[response->topics.count - 1].partitions.items[index] =
+            (struct offset_fetch_response_partition){found.partition_index, found.committed_offset,
+                                                     found.committed_leader_epoch, found.metadata,
+                                                     found.error_code};
     } else {
-        SET_PARTITION(response->groups.items[fetch->loop.index].topics, index, found);
+        struct offset_fetch_response_group *group = &response->groups.items[fetch->loop.index];
+        group->topics.items[group->topics.count - 1].partitions.items[index] = found;
     }
 }
 
@@ -300,7 +284,6 @@ void group_offset_fetch(struct groups *service, struct coordinator_call *call)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
-    wire_defaults(&wire_offset_fetch_response, response);
     if (call->api_version >= 8) {
         ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
     }

@@ -61,14 +61,6 @@ static void *insert_at(void *array, int32_t *count, int32_t index, void *item)
     return items;
 }
 
-static void remove_at(void *array, int32_t *count, int32_t index)
-{
-    void **items = array;
-    ASSERT(index >= 0 && index < *count);
-    --*count;
-    memmove(items + index, items + index + 1, (size_t)(*count - index) * sizeof *items);
-}
-
 /* Sets *index to the topic's position, or to the position at which to insert it. */
 static struct topic_offsets *find_topic(const struct group_offsets *offsets, struct wire_str name,
                                         int32_t *index)
@@ -77,9 +69,7 @@ static struct topic_offsets *find_topic(const struct group_offsets *offsets, str
     for (int32_t high = offsets->count; low < high;) {
         *index = low + (high - low) / 2;
         struct topic_offsets *topic = offsets->topics[*index];
-        int32_t common = topic->name_size < name.size ? topic->name_size : name.size;
-        int order = common > 0 ? memcmp(topic->name, name.data, (size_t)common) : 0;
-        order = order != 0 ? order : topic->name_size - name.size;
+        int order = wire_str_order((struct wire_str){topic->name, topic->name_size}, name);
         if (order == 0) {
             return topic;
         }
@@ -350,12 +340,12 @@ static void remove_offset(struct group_offsets *offsets, int32_t topic_index, in
     free_metadata(offsets, offset->value.metadata);
     coordinator_charge_add(&offsets->charge, -partition_bytes());
     mem_free(offset);
-    remove_at(topic->partitions, &topic->count, index);
+    ARRAY_REMOVE(topic->partitions, topic->count, index, 1);
     if (topic->count == 0) {
         coordinator_charge_add(&offsets->charge, -topic_bytes(topic->name_size));
         mem_free(topic->partitions);
         mem_free(topic);
-        remove_at(offsets->topics, &offsets->count, topic_index);
+        ARRAY_REMOVE(offsets->topics, offsets->count, topic_index, 1);
     }
 }
 

@@ -233,7 +233,7 @@ void coordinator_turn_cancel(struct coordinator_turn *turn);
 
 /* One request to a coordinator. The caller owns and zeroes the struct, and keeps it at the same
  * address until `done` runs or the call is cancelled. `request` and `response` point to the API's
- * structs. The response refers to memory in `arena` and in the request. */
+ * structs. The response starts with its defaults, and refers to `arena` and the request. */
 struct coordinator_call {
     int16_t api_key;
     int16_t api_version;
@@ -320,13 +320,13 @@ static inline int wire_str_order(struct wire_str a, struct wire_str b)
 #define ALLOC_ITEMS(arena, array, n)                                                               \
     ((array).count = (n) > 0 ? (int32_t)(n) : 0,                                                   \
      (array).items = arena_array(arena, (size_t)(array).count, sizeof *(array).items))
-/* Appends a zeroed item to such an array, and returns it. `capacity` is a size_t variable. */
-#define PUSH_ITEM(arena, array, capacity)                                                          \
-    ((array).items = coordinator_grow_items(arena, (array).items, (size_t)(array).count,           \
-                                            &(capacity), sizeof *(array).items),                   \
+/* Appends a zeroed item to such an array, and returns it. The array must have grown only in this
+ * way since it was empty. Earlier items may move. */
+#define PUSH_ITEM(arena, array)                                                                    \
+    ((array).items =                                                                               \
+         coordinator_grow_items(arena, (array).items, (array).count, sizeof *(array).items),       \
      &(array).items[(array).count++])
-void *coordinator_grow_items(struct arena *arena, void *items, size_t count, size_t *capacity,
-                             size_t item_bytes);
+void *coordinator_grow_items(struct arena *arena, void *items, int32_t count, size_t item_bytes);
 
 /* Writes the audit lines (broker/env/audit.h) of a change to a shard. */
 

@@ -63,8 +63,7 @@ int16_t share_shard_append(struct coordinator_batch *batch)
 
 static struct coordinator_shard *create_shard(void *ctx)
 {
-    struct share_shard *shard = mem_zalloc(sizeof *shard);
-    shard->service = ctx;
+    struct share_shard *shard = MEM_NEW(struct share_shard, .service = ctx);
     return &shard->base;
 }
 

@@ -76,7 +76,7 @@ void state_message_write(struct wire_value message, const struct share_state *st
 struct wire_value state_message_topics(const struct wire_message *schema, int16_t version,
                                        const void *body)
 {
-    struct wire_value message = wire_value_of(schema, version, (void *)(uintptr_t)body);
+    struct wire_value message = wire_value_view(schema, version, body);
     struct wire_value topics = wire_value_field(message, "topics");
     return topics.at != NULL ? topics : wire_value_field(message, "results");
 }
@@ -93,5 +93,5 @@ struct wire_value state_message_partitions(struct wire_value topic)
 
 struct wire_str *state_message_group_id(const struct wire_message *schema, const void *body)
 {
-    return wire_value_field(wire_value_of(schema, 0, (void *)(uintptr_t)body), "group_id").at;
+    return wire_value_field(wire_value_view(schema, 0, body), "group_id").at;
 }

@@ -264,7 +264,7 @@ static void handle_partition(struct coordinator_call *call, const struct uuid *t
                              struct wire_value partition, struct wire_value result)
 {
     struct state_call *state = call->state;
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct operation op = {.call = call,
                            .group_id = state->group_id,
                            .requested = {.topic_id = *topic_id, .delivery_complete_count = -1}};
@@ -281,7 +281,6 @@ static void handle_partition(struct coordinator_call *call, const struct uuid *t
         error = check(&op);
         ERR_CHAIN(error, apply(&op));
     }
-    arena_free(&scratch);
     op.result.error = error;
     if (error != KAFKA_NONE && op.result.error_message == NULL) {
         op.result.error_message = message_of(error);

@@ -104,11 +104,10 @@ void held_markers_fill(const struct transaction *txn, struct transaction_log_val
                        struct arena *arena)
 {
     struct transactions *service = txn->shard->service;
-    size_t capacity = 0;
     next->held_markers.count = 0;
     FOR_EACH_ITEM(held, txn->state.held_markers) {
         if (is_marker_needed(service->image, held)) {
-            *PUSH_ITEM(arena, next->held_markers, capacity) = *held;
+            *PUSH_ITEM(arena, next->held_markers) = *held;
         }
     }
     if (!txn_is_prepared(txn)) {
@@ -134,7 +133,7 @@ void held_markers_fill(const struct transaction *txn, struct transaction_log_val
         }
         room_bytes -= (int64_t)sizeof held + held.partitions.size;
         if (room_bytes >= 0) {
-            *PUSH_ITEM(arena, next->held_markers, capacity) = held;
+            *PUSH_ITEM(arena, next->held_markers) = held;
         } else {
             env_warn(service->env,
                      "transaction %s: cannot keep its %s marker for deleted topic %.*s, because "

@@ -93,13 +93,11 @@ struct txn_listing {
     /* The filters, and the number of their entries that have been read. */
     int32_t states_read;
     unsigned states; /* A bit for each enum txn_status. */
-    size_t unknown_capacity;
     int32_t ids_read;
     int32_t *id_slots; /* A hash table, of 1 + an index into the producer ID filter, or 0. */
     int64_t started_before_ms;
     struct pattern_match *match; /* NULL without a pattern. */
     struct coordinator_listing position;
-    size_t capacity;
 };
 
 static void add_state_filter(struct coordinator_call *call, struct wire_str name)
@@ -112,7 +110,7 @@ static void add_state_filter(struct coordinator_call *call, struct wire_str name
             return;
         }
     }
-    *PUSH_ITEM(call->arena, response->unknown_state_filters, listing->unknown_capacity) = name;
+    *PUSH_ITEM(call->arena, response->unknown_state_filters) = name;
 }
 
 /* Returns the slot that holds the producer ID, or the free one in which it belongs. */
@@ -140,7 +138,7 @@ static void list_if_selected(struct coordinator_call *call, const struct transac
         (request->producer_id_filters.count <= 0 || *find_id_slot(call, state->producer_id) != 0) &&
         call->may_describe_transaction(call, wire_str(txn->id))) {
         struct list_transactions_response_transaction_state *out =
-            PUSH_ITEM(call->arena, response->transaction_states, listing->capacity);
+            PUSH_ITEM(call->arena, response->transaction_states);
         out->transactional_id = coordinator_call_str(call, txn->id);
         out->producer_id = state->producer_id;
         out->transaction_state = wire_str(status_names[state->transaction_status]);

@@ -412,7 +412,6 @@ static void list_acks(const struct session *session, int part, struct arena *are
 {
     int8_t *types = arena_array(arena, session->held_count, sizeof *types);
     struct share_acknowledge_request_acknowledgement_batch *batch = NULL;
-    size_t capacity = 0;
     out->partition_index = run_of(session)->shares->parts[part].partition;
     for (size_t i = 0; i < session->held_count; i++) {
         const struct held_record *held = &session->held[i];
@@ -421,7 +420,7 @@ static void list_acks(const struct session *session, int part, struct arena *are
         }
         types[i] = (int8_t)held->ack;
         if (batch == NULL || batch->last_offset + 1 != held->offset) {
-            batch = PUSH_ITEM(arena, out->acknowledgement_batches, capacity);
+            batch = PUSH_ITEM(arena, out->acknowledgement_batches);
             batch->first_offset = held->offset;
             batch->acknowledge_types.items = &types[i];
         }
@@ -439,7 +438,6 @@ static struct call *new_acknowledge(struct session *session, int32_t epoch, bool
     struct call *call =
         call_new(member->actor.client, WIRE_SHARE_ACKNOWLEDGE, 2, on_acknowledged, session);
     struct share_acknowledge_request *body = call->body;
-    size_t capacity = 0;
     body->group_id = wire_str(SHARE_GROUP);
     body->member_id = wire_str(member->id);
     body->share_session_epoch = epoch;
@@ -448,8 +446,7 @@ static struct call *new_acknowledge(struct session *session, int32_t epoch, bool
         struct share_acknowledge_request_partition partition = {0};
         list_acks(session, part, &call->arena, &partition);
         if (partition.acknowledgement_batches.count > 0) {
-            struct share_acknowledge_request_topic *topic =
-                PUSH_ITEM(&call->arena, body->topics, capacity);
+            struct share_acknowledge_request_topic *topic = PUSH_ITEM(&call->arena, body->topics);
             topic->topic_id = member->topic_ids[part];
             *ALLOC_ITEMS(&call->arena, topic->partitions, 1) = partition;
         }

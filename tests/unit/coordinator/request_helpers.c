@@ -111,6 +111,7 @@ struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
         .done = on_done,
         .ctx = a,
     };
+    wire_defaults(api->response, a->call.response);
     return a;
 }
 

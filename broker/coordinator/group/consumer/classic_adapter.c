@@ -85,7 +85,6 @@ static int16_t join(struct modern_group *group, struct coordinator_call *call,
     RETURN_IF_ERROR(error);
     modern_member_start_rebalance_timer(member);
     struct join_group_response *response = call->response;
-    wire_defaults(&wire_join_group_response, response);
     response->member_id = wire_str(id);
     response->generation_id = member->current.epoch;
     response->protocol_type = request->protocol_type;
@@ -154,7 +153,6 @@ static int16_t sync_member(struct modern_member *member, struct coordinator_call
     }
     coordinator_timer_cancel(&member->rebalance);
     modern_member_renew_session(member);
-    wire_defaults(&wire_sync_group_response, response);
     response->protocol_type = request->protocol_type;
     response->protocol_name = request->protocol_name;
     response->assignment = embedded_assignment_encode(member, call->arena);
@@ -180,9 +178,8 @@ static int16_t heartbeat(struct modern_member *member, struct coordinator_call *
     modern_member_renew_session(member);
     if (consumer_group_of(group)->classic_member_count == (int32_t)HASH_COUNT(group->members)) {
         /* No ConsumerGroupHeartbeat is going to compute the next assignment. */
-        int16_t error = modern_group_check_topics(group, false);
-        error = error != KAFKA_NONE ? error : modern_group_update_target(group, call->client);
-        RETURN_IF_ERROR(error);
+        RETURN_IF_ERROR(modern_group_check_topics(group, false));
+        RETURN_IF_ERROR(modern_group_update_target(group, call->client));
     }
     enum reconciliation_state state = member->current.state;
     bool can_progress = member->current.epoch < group->assignment_epoch ||

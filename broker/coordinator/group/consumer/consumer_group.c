@@ -35,12 +35,6 @@ static int16_t check_commit_partition(struct group *base, const struct committer
                : modern_wrong_epoch_error(member);
 }
 
-static struct modern_settings settings(const struct modern_group *group)
-{
-    return modern_group_settings(group, HEARTBEAT_PROTOCOL_CONSUMER,
-                                 group->service->config.consumer.max_size);
-}
-
 static void free_group(struct modern_group *base, int16_t error)
 {
     struct consumer_group *group = consumer_group_of(base);
@@ -64,13 +58,6 @@ static void index_partition(struct modern_member *member, struct partition_id id
     multiset_adjust(&member->group->held, &id, sizeof id, delta);
 }
 
-static bool is_held_by_other(const struct modern_member *member, struct partition_id id)
-{
-    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
-           partition_set_find(&member->current.assigned, id) == NULL &&
-           partition_set_find(&member->current.revoking, id) == NULL;
-}
-
 static const member_metadata blank_metadata = {.instance_id.size = -1,
                                                .rack_id.size = -1,
                                                .subscribed_topic_regex = {"", 0},
@@ -91,7 +78,7 @@ const struct modern_protocol consumer_protocol = {
              .free = modern_group_free},
     .group_size = sizeof(struct consumer_group),
     .member_size = sizeof(struct modern_member),
-    .settings = settings,
+    .heartbeat_protocol = HEARTBEAT_PROTOCOL_CONSUMER,
 
     .epoch_record = {RECORD_CONSUMER_GROUP, &wire_consumer_group_metadata_value},
     .member_record = {RECORD_CONSUMER_MEMBER, &wire_consumer_group_member_metadata_value},
@@ -123,8 +110,6 @@ const struct modern_protocol consumer_protocol = {
     .prepare_plan = consumer_prepare_plan,
     .compute_plan = consumer_compute_plan,
 
-    .may_hold = modern_member_subscribes_to,
-    .is_unreleased = is_held_by_other,
     .index_partition = index_partition,
     .index_entries = 1,
     .index_key_size = sizeof(struct partition_id),

@@ -113,13 +113,11 @@ static int16_t advance(struct heartbeat *h)
 {
     struct modern_member *member = h->base.member;
     bool changed = false;
-    int16_t error = KAFKA_NONE;
     /* As in Kafka, the matches of a regular expression arrive with the next heartbeat. A member
      * that has partitions cannot wait, because it would have to revoke them all in between. */
     if (member->target.count > 0 && member->subscription_changed) {
-        error = consumer_regex_store(member, h->base.call);
+        RETURN_IF_ERROR(consumer_regex_store(member, h->base.call));
     }
-    RETURN_IF_ERROR(error);
     RETURN_IF_ERROR(modern_group_update_target(member->group, h->base.call->client));
     RETURN_IF_ERROR(modern_member_reconcile(member, h->base.owned, &changed));
     fill_response(h, changed);
@@ -170,6 +168,7 @@ void consumer_group_heartbeat(struct groups *service, struct coordinator_call *c
     const struct consumer_group_heartbeat_request *request = call->request;
     struct heartbeat h = {.base = {.protocol = &consumer_protocol,
                                    .call = call,
+                                   .max_size = service->config.consumer.max_size,
                                    .group_id = request->group_id,
                                    .member_id = request->member_id,
                                    .instance_id = request->instance_id,
@@ -177,7 +176,6 @@ void consumer_group_heartbeat(struct groups *service, struct coordinator_call *c
                           .service = service,
                           .request = request,
                           .response = call->response};
-    wire_defaults(&wire_consumer_group_heartbeat_response, h.response);
     int16_t error = check_request(&h);
     if (error == KAFKA_NONE) {
         h.base.shard = groups_find_shard(service, h.request->group_id, &error);

@@ -2,20 +2,10 @@
  * inspected while __consumer_offsets lacks replicas. The members of a large group are described in
  * slices, so they can be from different moments. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/acl_operations.h"
 
-struct wire_str modern_describe_str(struct coordinator_call *call, struct wire_str text)
-{
-    return wire_str(wire_str_dup(call->arena, text));
-}
-
-struct wire_str *modern_describe_names(struct coordinator_call *call, struct name_list names)
-{
-    struct wire_str *copies = arena_array(call->arena, (size_t)names.count, sizeof *copies);
-    for (int32_t i = 0; i < names.count; i++) {
-        copies[i] = modern_describe_str(call, names.items[i]);
-    }
-    return copies;
-}
+/* A field that the messages of all three protocols have. */
+#define COMMON_FIELD(type, parent, name) (*(type *)wire_value_field(parent, name).at)
 
 static void add_existing(struct partition_set *to, const struct partition_set *from,
                          const struct image *image)
@@ -27,10 +17,9 @@ static void add_existing(struct partition_set *to, const struct partition_set *f
     }
 }
 
-int32_t modern_describe_partitions(struct coordinator_call *call, const struct image *image,
-                                   const struct partition_set *first,
-                                   const struct partition_set *second,
-                                   struct named_topic_slice **topics)
+bool modern_describe_partitions(struct coordinator_call *call, const struct image *image,
+                                const struct partition_set *first,
+                                const struct partition_set *second, struct wire_value assignment)
 {
     struct partition_set all = {0};
     add_existing(&all, first, image);
@@ -39,22 +28,30 @@ int32_t modern_describe_partitions(struct coordinator_call *call, const struct i
     struct topic_slice *slices;
     int32_t count = partition_set_by_topic(&all, call->arena, &slices);
     partition_set_free(&all);
-    *topics = arena_array(call->arena, (size_t)count, sizeof **topics);
+    struct wire_value topics = wire_value_field(assignment, "topic_partitions");
+    wire_value_extend(topics, count, call->arena);
     for (int32_t i = 0; i < count; i++) {
         struct wire_str name =
             coordinator_call_str(call, image_topic_by_id(image, &slices[i].topic_id)->name);
         if (call->authorize_topic != NULL && call->authorize_topic(call, name) != KAFKA_NONE) {
-            return -1;
+            return false;
         }
-        (*topics)[i] = (struct named_topic_slice){name, slices[i]};
+        struct wire_value out = wire_value_item(topics, i);
+        COMMON_FIELD(struct uuid, out, "topic_id") = slices[i].topic_id;
+        COMMON_FIELD(struct wire_str, out, "topic_name") = name;
+        wire_value_set_items(wire_value_field(out, "partitions"), slices[i].partitions,
+                             slices[i].count);
     }
-    return count;
+    return true;
 }
 
 struct description {
     struct group_loop loop;
     const struct modern_describer *describer;
-    const struct wire_str *group_ids;
+    struct wire_value group_ids;
+    struct wire_value groups; /* in the response */
+    bool includes_operations;
+    void *members; /* the array of the current entry */
     /* The IDs of the current group's members when its description began, and the next one's index.
      */
     struct wire_str *member_ids;
@@ -69,6 +66,31 @@ static int16_t deny(struct wire_str *message)
     return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 }
 
+static bool add_member(const struct description *d, struct coordinator_call *call,
+                       const struct modern_member *member)
+{
+    const struct wire_message *schema = member->group->protocol->member_record.schema;
+    struct wire_value list = wire_value_field(wire_value_item(d->groups, d->loop.index), "members");
+    wire_value_set_items(list, d->members, wire_value_count(list) + 1);
+    struct wire_value out = wire_value_item(list, wire_value_count(list) - 1);
+    wire_value_copy(out, wire_value_view(schema, 0, member->metadata), call->arena);
+    COMMON_FIELD(struct wire_str, out, "member_id") = coordinator_call_str(call, member->id);
+    COMMON_FIELD(int32_t, out, "member_epoch") = member->current.epoch;
+    return d->describer->fill_member(call, out, member);
+}
+
+static void begin_group(struct description *d, struct coordinator_call *call,
+                        const struct modern_group *group)
+{
+    struct wire_value out = wire_value_item(d->groups, d->loop.index);
+    COMMON_FIELD(struct wire_str, out, "group_state") =
+        wire_str(group->base->type->summarize(group->base).state);
+    COMMON_FIELD(int32_t, out, "group_epoch") = group->epoch;
+    COMMON_FIELD(int32_t, out, "assignment_epoch") = group->assignment_epoch;
+    d->members = arena_array(call->arena, HASH_COUNT(group->members), d->describer->member_bytes);
+    d->describer->fill_group(call, out, group);
+}
+
 static int16_t describe_members(struct description *d, struct coordinator_call *call,
                                 const struct modern_group *group, struct wire_str *message)
 {
@@ -79,7 +101,7 @@ static int16_t describe_members(struct description *d, struct coordinator_call *
     while (d->next_member < d->member_count) {
         const struct modern_member *member =
             modern_member_find(group, d->member_ids[d->next_member++]);
-        if (member != NULL && !d->describer->add_member(call, d->loop.index, member)) {
+        if (member != NULL && !add_member(d, call, member)) {
             return deny(message);
         }
         if (arena->used_bytes - checked_bytes >= BYTES_PER_CHECK) {
@@ -93,10 +115,9 @@ static int16_t describe_members(struct description *d, struct coordinator_call *
 }
 
 static int16_t describe_group(struct description *d, struct coordinator_call *call,
-                              struct wire_str *message)
+                              struct wire_str id, struct wire_str *message)
 {
     const struct modern_protocol *protocol = d->describer->protocol;
-    struct wire_str id = d->group_ids[d->loop.index];
     *message = wire_str(d->describer->disabled_reason(d->loop.service));
     if (message->size >= 0) {
         return KAFKA_UNSUPPORTED_VERSION;
@@ -119,7 +140,7 @@ static int16_t describe_group(struct description *d, struct coordinator_call *ca
         if (d->describer->may_describe != NULL && !d->describer->may_describe(call, group)) {
             return deny(message);
         }
-        d->describer->begin_group(call, d->loop.index, group);
+        begin_group(d, call, group);
         d->member_ids = arena_array(call->arena, HASH_COUNT(group->members), sizeof *d->member_ids);
         for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
             d->member_ids[d->member_count++] = coordinator_call_str(call, m->id);
@@ -132,21 +153,37 @@ static bool describe_entry(struct coordinator_call *call)
 {
     struct description *d = call->state;
     struct wire_str message;
-    int16_t error = describe_group(d, call, &message);
+    struct wire_str id = wire_value_name(wire_value_item(d->group_ids, d->loop.index));
+    int16_t error = describe_group(d, call, id, &message);
     if (error == KAFKA_NONE && d->next_member < d->member_count) {
         return false;
     }
     d->next_member = d->member_count = 0;
-    d->describer->end_group(call, d->loop.index, error, message);
+    struct wire_value out = wire_value_item(d->groups, d->loop.index);
+    if (error != KAFKA_NONE) {
+        wire_struct_defaults(out.type, out.at);
+    }
+    COMMON_FIELD(int16_t, out, "error_code") = error;
+    COMMON_FIELD(struct wire_str, out, "error_message") = message;
+    COMMON_FIELD(struct wire_str, out, "group_id") = id;
+    COMMON_FIELD(int32_t, out, "authorized_operations") =
+        kafka_operations(d->includes_operations && error == KAFKA_NONE, KAFKA_GROUP_OPERATIONS);
     return true;
 }
 
 void modern_describe(struct groups *service, struct coordinator_call *call,
-                     const struct modern_describer *describer, const struct wire_str *group_ids,
-                     int32_t count)
+                     const struct modern_describer *describer)
 {
+    const struct wire_api *api = wire_api_of(call->api_key);
+    struct wire_value request = wire_value_view(api->request, call->api_version, call->request);
+    struct wire_value response = wire_value_of(api->response, call->api_version, call->response);
+    struct wire_value group_ids = wire_value_field(request, "group_ids");
+    int32_t count = wire_value_count(group_ids);
     struct description *d = group_loop_new(service, call, sizeof *d, count, describe_entry);
     d->describer = describer;
     d->group_ids = group_ids;
+    d->groups = wire_value_field(response, "groups");
+    d->includes_operations = COMMON_FIELD(bool, request, "include_authorized_operations");
+    wire_value_extend(d->groups, count, call->arena);
     group_loop_run(call);
 }

@@ -21,8 +21,7 @@ static int16_t admit(struct modern_heartbeat *h, const struct modern_group *grou
     struct modern_member *same_id = modern_member_find(group, h->member_id);
     struct modern_member *same_instance = modern_member_find_static(group, h->instance_id);
     h->member = same_instance != NULL ? same_instance : same_id;
-    if (h->member == NULL && group != NULL &&
-        (int64_t)HASH_COUNT(group->members) >= h->protocol->settings(group).max_size) {
+    if (h->member == NULL && group != NULL && (int64_t)HASH_COUNT(group->members) >= h->max_size) {
         return modern_heartbeat_reject(
             h, KAFKA_GROUP_MAX_SIZE_REACHED,
             arena_printf(h->call->arena, "the group has reached the broker's group.%s.max.size",
@@ -153,7 +152,7 @@ void modern_heartbeat_respond(const struct modern_heartbeat *h, int16_t error)
 
 int32_t modern_heartbeat_interval_ms(const struct modern_group *group)
 {
-    int32_t interval_ms = group->protocol->settings(group).heartbeat_interval_ms;
+    int32_t interval_ms = modern_group_timing(group).heartbeat_interval_ms;
     bool is_imminent = group->job != NULL && group->assignment_epoch < group->epoch;
     return is_imminent && interval_ms > JOB_POLL_INTERVAL_MS ? JOB_POLL_INTERVAL_MS : interval_ms;
 }

@@ -153,9 +153,8 @@ static bool on_session_timeout(struct coordinator_timer *timer)
 void modern_member_renew_session(struct modern_member *member)
 {
     const struct modern_group *group = member->group;
-    int32_t timeout_ms = member->profile.is_classic
-                             ? member->profile.classic_session_timeout_ms
-                             : group->protocol->settings(group).session_timeout_ms;
+    int32_t timeout_ms = member->profile.is_classic ? member->profile.classic_session_timeout_ms
+                                                    : modern_group_timing(group).session_timeout_ms;
     member->session.fire = on_session_timeout;
     coordinator_timer_after(&group->base->shard->base, &member->session,
                             timeout_ms > 0 ? timeout_ms : 0);

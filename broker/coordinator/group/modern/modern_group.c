@@ -119,11 +119,8 @@ void modern_group_start_timers(struct group *base)
     }
 }
 
-struct modern_settings modern_group_settings(const struct modern_group *group,
-                                             enum heartbeat_protocol protocol, int32_t max_size)
+struct group_timing modern_group_timing(const struct modern_group *group)
 {
     const struct groups_config *config = &group->service->config;
-    struct group_timing timing = config->timing_of(config->ctx, protocol, group->base->id);
-    return (struct modern_settings){timing.session_timeout_ms, timing.heartbeat_interval_ms,
-                                    timing.assignment_interval_ms, max_size};
+    return config->timing_of(config->ctx, group->protocol->heartbeat_protocol, group->base->id);
 }

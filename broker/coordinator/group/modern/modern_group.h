@@ -21,6 +21,7 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/modern/multiset.h"
 #include "broker/coordinator/group/modern/partition_set.h"
+#include "common/wire/reflection.h"
 
 struct assignment_plan;
 struct modern_protocol;
@@ -121,14 +122,6 @@ struct modern_batch {
     const struct modern_protocol *protocol;
 };
 
-/* The settings that apply to one group at present. */
-struct modern_settings {
-    int32_t session_timeout_ms;
-    int32_t heartbeat_interval_ms;
-    int32_t assignment_interval_ms;
-    int32_t max_size;
-};
-
 /* The size of a member's record apart from its profile, and of the arrays decoded from it. */
 struct metadata_size {
     int64_t record_bytes;
@@ -147,7 +140,7 @@ struct modern_protocol {
      * rest starts zeroed. */
     size_t group_size;
     size_t member_size;
-    struct modern_settings (*settings)(const struct modern_group *group);
+    enum heartbeat_protocol heartbeat_protocol;
 
     /* Records. The _value functions return a record's value, allocated from `arena`, and the read_
      * functions decode one. */
@@ -168,7 +161,7 @@ struct modern_protocol {
      * over *arena, which holds the value, and then zeroes it. */
     void (*apply_own_record)(struct modern_group *group, struct wire_str name, void *value,
                              struct arena *arena);
-    /* Adds the tombstones of the protocol's own records, when the group is deleted. */
+    /* Optional. Deletes the own records of a group, if it has others than one without a name. */
     void (*write_own_tombstones)(const struct modern_group *group, struct modern_batch *batch);
     /* Frees the protocol's own state, after the members, and fails delayed requests with `error`.
      */
@@ -203,11 +196,7 @@ struct modern_protocol {
     /* Runs on any thread, and reads only the plan. */
     void (*compute_plan)(struct assignment_plan *plan);
 
-    /* Reconciliation. All three functions are optional. */
-    /* Returns false if the member must not have a partition even though it is in its target. */
-    bool (*may_hold)(const struct modern_member *member, const struct uuid *topic_id);
-    /* Returns true if another holder must release the partition before the member receives it. */
-    bool (*is_unreleased)(const struct modern_member *member, struct partition_id id);
+    /* Reconciliation. The function is optional. */
     /* Counts a partition that the member holds in `held`, as index_member does. The member's
      * metadata is the same when a partition is added and when it is subtracted. */
     void (*index_partition)(struct modern_member *member, struct partition_id id, int delta);
@@ -242,9 +231,8 @@ int16_t modern_group_check_fetch(struct group *base, struct wire_str member_id,
                                  int32_t member_epoch);
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics);
 void modern_group_start_timers(struct group *base);
-/* Returns the result of a protocol's `settings`. */
-struct modern_settings modern_group_settings(const struct modern_group *group,
-                                             enum heartbeat_protocol protocol, int32_t max_size);
+/* Returns the broker's settings for the group's protocol, with the group's overrides. */
+struct group_timing modern_group_timing(const struct modern_group *group);
 
 /* replay.c */
 
@@ -298,6 +286,7 @@ struct modern_heartbeat {
     const struct modern_protocol *protocol;
     struct group_shard *shard;
     struct coordinator_call *call;
+    int32_t max_size; /* group.PROTOCOL.max.size */
     struct wire_str group_id;
     struct wire_str member_id;
     struct wire_str instance_id;
@@ -372,7 +361,7 @@ bool topic_names_equal(struct name_list a, struct name_list b);
 int topic_names_compare(const void *left, const void *right);
 /* Returns the result of the protocol's matched_topics, or an empty list. */
 struct name_list modern_member_matches(const struct modern_member *member);
-/* A protocol's may_hold, if it assigns topic partitions. */
+/* Tests whether the topic exists, and the member subscribes to it by name or by pattern. */
 bool modern_member_subscribes_to(const struct modern_member *member, const struct uuid *topic_id);
 
 /* target_assignment.c */
@@ -391,7 +380,7 @@ void modern_group_cancel_job(struct modern_group *group);
 
 /* reconciliation.c */
 
-/* Moves the member one step towards its target. `owned` is what it reports, or NULL if it reports
+/* Moves a consumer one step towards its target. `owned` is what it reports, or NULL if it reports
  * nothing. With an empty set, the member skips revocation. Sets *changed if its assigned partitions
  * change. */
 int16_t modern_member_reconcile(struct modern_member *member, const struct partition_set *owned,
@@ -432,39 +421,25 @@ bool modern_admit_partitions(struct modern_group *group, int64_t count);
 /* A Describe API, whose response has one entry for each requested group. */
 struct modern_describer {
     const struct modern_protocol *protocol;
+    size_t member_bytes; /* the size of a member's entry */
     /* Returns NULL if the protocol is enabled, and otherwise a static message with the remedy. */
     const char *(*disabled_reason)(const struct groups *service);
     /* Optional. Returns false if the client may not describe a topic of the group as a whole. */
     bool (*may_describe)(struct coordinator_call *call, const struct modern_group *group);
-    /* Fills the entry apart from its members, and makes room for all of them. */
-    void (*begin_group)(struct coordinator_call *call, int32_t index,
-                        const struct modern_group *group);
-    /* Appends a member to the entry. Returns false if the client may not describe one of its
-     * topics, which hides the whole group. */
-    bool (*add_member)(struct coordinator_call *call, int32_t index,
-                       const struct modern_member *member);
-    /* Completes the entry. After an error, it holds only the group ID, the error and the message.
-     */
-    void (*end_group)(struct coordinator_call *call, int32_t index, int16_t error,
-                      struct wire_str message);
+    /* These fill in the fields of a group's or member's entry that only this protocol has. A member
+     * already has the fields of its metadata record. fill_member returns false if the client may
+     * not describe one of the member's topics, which hides the whole group. */
+    void (*fill_group)(struct coordinator_call *call, struct wire_value entry,
+                       const struct modern_group *group);
+    bool (*fill_member)(struct coordinator_call *call, struct wire_value entry,
+                        const struct modern_member *member);
 };
 
-/* Describes the groups in slices, and completes the call. The response's entries must exist. */
+/* Describes the groups in the request's group_ids, in slices, and completes the call. */
 void modern_describe(struct groups *service, struct coordinator_call *call,
-                     const struct modern_describer *describer, const struct wire_str *group_ids,
-                     int32_t count);
-/* These copy stored values into the call's arena. */
-struct wire_str modern_describe_str(struct coordinator_call *call, struct wire_str text);
-struct wire_str *modern_describe_names(struct coordinator_call *call, struct name_list names);
-
-struct named_topic_slice {
-    struct wire_str name;
-    struct topic_slice slice;
-};
-
-/* Lists the partitions of two sets by topic, without deleted topics. `second` may be NULL. Returns
- * the number of topics, or -1 if the client may not describe one of them. */
-int32_t modern_describe_partitions(struct coordinator_call *call, const struct image *image,
-                                   const struct partition_set *first,
-                                   const struct partition_set *second,
-                                   struct named_topic_slice **topics);
+                     const struct modern_describer *describer);
+/* Writes the union of two sets to the topic_partitions of `assignment`, without deleted topics.
+ * `second` may be NULL. Returns false if the client may not describe one of the topics. */
+bool modern_describe_partitions(struct coordinator_call *call, const struct image *image,
+                                const struct partition_set *first,
+                                const struct partition_set *second, struct wire_value assignment);

@@ -9,16 +9,12 @@ void current_assignment_free(struct current_assignment *current)
     partition_set_free(&current->revoking);
 }
 
+/* Tests whether another member still holds the partition. */
 static bool is_unreleased(const struct modern_member *member, struct partition_id id)
 {
-    const struct modern_protocol *protocol = member->group->protocol;
-    return protocol->is_unreleased != NULL && protocol->is_unreleased(member, id);
-}
-
-static bool may_hold(const struct modern_member *member, const struct uuid *topic_id)
-{
-    const struct modern_protocol *protocol = member->group->protocol;
-    return protocol->may_hold == NULL || protocol->may_hold(member, topic_id);
+    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
+           partition_set_find(&member->current.assigned, id) == NULL &&
+           partition_set_find(&member->current.revoking, id) == NULL;
 }
 
 bool modern_member_is_blocked(const struct modern_member *member)
@@ -40,8 +36,8 @@ static void split_assigned(const struct modern_member *member, const struct part
 {
     for (size_t i = 0; i < member->current.assigned.count; i++) {
         struct partition_entry entry = member->current.assigned.items[i];
-        bool keeps =
-            partition_set_find(keep, entry.id) != NULL && may_hold(member, &entry.id.topic_id);
+        bool keeps = partition_set_find(keep, entry.id) != NULL &&
+                     modern_member_subscribes_to(member, &entry.id.topic_id);
         partition_set_add(keeps ? &next->assigned : &next->revoking, entry.id, entry.epoch);
     }
 }
@@ -66,7 +62,7 @@ static void enter_assignment_epoch(const struct modern_member *member,
     for (size_t i = 0; i < member->target.count; i++) {
         struct partition_id id = member->target.items[i].id;
         if (partition_set_find(&member->current.assigned, id) != NULL ||
-            !may_hold(member, &id.topic_id)) {
+            !modern_member_subscribes_to(member, &id.topic_id)) {
             continue;
         }
         if (is_unreleased(member, id)) {

@@ -113,7 +113,11 @@ void modern_group_add_tombstones(const struct group *base, struct coordinator_ba
         modern_write_member_tombstones(&batch, m->id);
     }
     modern_write_record(&batch, assignment_epoch_record(group->protocol), WIRE_STR_NULL, NULL);
-    group->protocol->write_own_tombstones(group, &batch);
+    if (group->protocol->write_own_tombstones != NULL) {
+        group->protocol->write_own_tombstones(group, &batch);
+    } else {
+        modern_write_record(&batch, group->protocol->own_record, WIRE_STR_NULL, NULL);
+    }
     modern_write_record(&batch, group->protocol->epoch_record, WIRE_STR_NULL, NULL);
     *records = batch.records;
 }

@@ -184,9 +184,8 @@ static void finish_job(void *self)
         group->hashed_version = 0;
     }
     group->job_was_too_large = !superseded && error == KAFKA_UNKNOWN_SERVER_ERROR;
-    int32_t pause_ms = group->job_was_too_large
-                           ? TOO_LARGE_RETRY_MS
-                           : group->protocol->settings(group).assignment_interval_ms;
+    int32_t pause_ms = group->job_was_too_large ? TOO_LARGE_RETRY_MS
+                                                : modern_group_timing(group).assignment_interval_ms;
     group->next_job_ms = superseded ? 0 : env_now_ms(env) + pause_ms;
 }
 
@@ -248,7 +247,7 @@ int16_t modern_group_update_target(struct modern_group *group, struct scheduler_
     bool is_outdated = group->assignment_epoch < group->epoch;
     if ((!is_outdated && is_hashed(group)) || group->job != NULL ||
         (last_ms <= now_ms &&
-         last_ms > now_ms - group->protocol->settings(group).assignment_interval_ms)) {
+         last_ms > now_ms - modern_group_timing(group).assignment_interval_ms)) {
         return KAFKA_NONE;
     }
     if (is_large(group)) {

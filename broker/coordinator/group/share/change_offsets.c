@@ -170,7 +170,6 @@ void share_group_alter_offsets(struct groups *service, struct coordinator_call *
 {
     const struct alter_share_group_offsets_request *request = call->request;
     struct alter_share_group_offsets_response *response = call->response;
-    wire_defaults(&wire_alter_share_group_offsets_response, response);
     start(call, (struct offsets_change){.service = service,
                                         .group_id = request->group_id,
                                         .creates_group = true,
@@ -236,7 +235,6 @@ void share_group_delete_offsets(struct groups *service, struct coordinator_call 
 {
     const struct delete_share_group_offsets_request *request = call->request;
     struct delete_share_group_offsets_response *response = call->response;
-    wire_defaults(&wire_delete_share_group_offsets_response, response);
     start(call, (struct offsets_change){.service = service,
                                         .group_id = request->group_id,
                                         .plan = plan_deletion,

@@ -32,7 +32,6 @@ struct offset_description {
         struct lookup *items;
         int32_t count;
     } lookups;
-    size_t lookup_capacity;
     int32_t next_lookup;
     struct persister_call summaries; /* For the round that begins at `next_lookup`. */
     struct list watermarks;          /* Its pending struct watermark_entry. */
@@ -196,7 +195,7 @@ static void add_topic(struct offset_description *d, topic_entry *out,
         set_error(&out->partitions.items[i], error,
                   error != KAFKA_NONE ? "not authorized: Describe is required on the topic" : NULL);
         if (topic != NULL && partitions[i] >= 0 && partitions[i] < topic->partition_count) {
-            *PUSH_ITEM(d->call->arena, d->lookups, d->lookup_capacity) =
+            *PUSH_ITEM(d->call->arena, d->lookups) =
                 (struct lookup){.topic = out, .out = &out->partitions.items[i]};
         }
     }
@@ -303,7 +302,6 @@ void share_group_describe_offsets(struct groups *service, struct coordinator_cal
 {
     const struct describe_share_group_offsets_request *request = call->request;
     struct describe_share_group_offsets_response *response = call->response;
-    wire_defaults(&wire_describe_share_group_offsets_response, response);
     ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
     struct offset_description *d =
         group_loop_new(service, call, sizeof *d, request->groups.count, describe_entry);

@@ -128,13 +128,13 @@ void share_group_heartbeat(struct groups *service, struct coordinator_call *call
     const struct partition_set owned = {0};
     struct modern_heartbeat h = {.protocol = &share_protocol,
                                  .call = call,
+                                 .max_size = service->config.share.max_size,
                                  .group_id = request->group_id,
                                  .member_id = request->member_id,
                                  .instance_id = WIRE_STR_NULL,
                                  .member_epoch = request->member_epoch,
                                  .owned = &owned,
                                  .message = share_protocol_disabled_reason(service)};
-    wire_defaults(&wire_share_group_heartbeat_response, call->response);
     int16_t error = KAFKA_UNSUPPORTED_VERSION;
     if (h.message == NULL) {
         h.message = find_malformed_field(request);

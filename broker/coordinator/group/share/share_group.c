@@ -39,17 +39,6 @@ static int16_t check_commit(struct group *base, UNUSED const struct committer *c
     return check_offset_delete(base);
 }
 
-static struct modern_settings settings(const struct modern_group *group)
-{
-    return modern_group_settings(group, HEARTBEAT_PROTOCOL_SHARE,
-                                 group->service->config.share.max_size);
-}
-
-static void write_own_tombstones(const struct modern_group *group, struct modern_batch *batch)
-{
-    modern_write_record(batch, group->protocol->own_record, WIRE_STR_NULL, NULL);
-}
-
 static void free_group(struct modern_group *group, int16_t error)
 {
     share_change_cancel(share_group_of(group), error);
@@ -109,7 +98,7 @@ const struct modern_protocol share_protocol = {
              .free = modern_group_free},
     .group_size = sizeof(struct share_group),
     .member_size = sizeof(struct modern_member),
-    .settings = settings,
+    .heartbeat_protocol = HEARTBEAT_PROTOCOL_SHARE,
 
     .epoch_record = {RECORD_SHARE_GROUP, &wire_share_group_metadata_value},
     .member_record = {RECORD_SHARE_MEMBER, &wire_share_group_member_metadata_value},
@@ -125,7 +114,6 @@ const struct modern_protocol share_protocol = {
     .read_target = modern_read_partitions,
     .read_current = share_read_current,
     .apply_own_record = share_apply_partitions,
-    .write_own_tombstones = write_own_tombstones,
     .free_group = free_group,
 
     .blank_metadata = &blank_metadata,

@@ -111,9 +111,7 @@ static int16_t store_result(const struct share_change *change)
 
 static void resume_later(struct list *waits, struct env *env, int16_t error)
 {
-    while (!list_empty(waits)) {
-        struct group_wait *wait = CONTAINER_OF(waits->next, struct group_wait, node);
-        group_wait_cancel(wait);
+    LIST_DRAIN(wait, waits, struct group_wait, node) {
         wait->error = error;
         coordinator_call_yield(wait->call, env, wait->resume);
     }

@@ -14,7 +14,6 @@ typedef struct streams_group_heartbeat_response_topic_partition topic_partitions
 struct partition_list {
     topic_partitions *items;
     int32_t count;
-    size_t capacity;
 };
 
 struct endpoint_tasks {
@@ -72,7 +71,7 @@ static void add_partitions(struct partition_list *list, const struct endpoint_sn
                 count++;
             }
             if (count > 0) {
-                *PUSH_ITEM(arena, *list, list->capacity) = (topic_partitions){
+                *PUSH_ITEM(arena, *list) = (topic_partitions){
                     wire_str(wire_str_dup(arena, input->name)), {slice->tasks.partitions, count}};
             }
         }
@@ -104,13 +103,12 @@ static struct endpoint_snapshot snapshot_endpoints(const struct streams_group *g
     for (int32_t i = 0; i < group->topology->topic_count; i++) {
         snapshot.partition_counts[i] = group->topology->topics[i].existing_partitions;
     }
-    size_t capacity = 0;
     for (const struct modern_member *m = group->modern.members; m != NULL; m = m->hh.next) {
         const streams_metadata *metadata = m->metadata;
         struct partition_set tasks = m->current.assigned;
         if (metadata->user_endpoint != NULL) {
             tasks.items = arena_dup(arena, tasks.items, tasks.count * sizeof *tasks.items);
-            *PUSH_ITEM(arena, snapshot, capacity) = (struct endpoint_tasks){
+            *PUSH_ITEM(arena, snapshot) = (struct endpoint_tasks){
                 {wire_str(wire_str_dup(arena, metadata->user_endpoint->host)),
                  metadata->user_endpoint->port},
                 tasks};

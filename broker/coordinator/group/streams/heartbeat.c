@@ -19,7 +19,6 @@ struct heartbeat {
     struct topology *sent_topology; /* NULL unless the member joins. */
     struct streams_group_settings settings;
     struct task_offsets offsets[OFFSET_KIND_COUNT];
-    size_t status_capacity;
 };
 
 static int16_t reject(struct heartbeat *h, int16_t error, const char *message)
@@ -305,9 +304,8 @@ static void note_shutdown_request(struct heartbeat *h)
 
 static void add_status(struct heartbeat *h, enum streams_status status, const char *detail)
 {
-    *PUSH_ITEM(h->arena, h->response->status, h->status_capacity) =
-        (struct streams_group_heartbeat_response_status){
-            (int8_t)status, coordinator_call_str(h->base.call, detail)};
+    *PUSH_ITEM(h->arena, h->response->status) = (struct streams_group_heartbeat_response_status){
+        (int8_t)status, coordinator_call_str(h->base.call, detail)};
 }
 
 static void add_missing_tags(struct heartbeat *h, const streams_metadata *metadata)
@@ -465,6 +463,7 @@ void streams_group_heartbeat(struct groups *service, struct coordinator_call *ca
     const heartbeat_request *r = call->request;
     struct heartbeat h = {.base = {.protocol = &streams_protocol,
                                    .call = call,
+                                   .max_size = service->config.streams.max_size,
                                    .group_id = r->group_id,
                                    .member_id = r->member_id,
                                    .instance_id = r->instance_id,
@@ -473,7 +472,6 @@ void streams_group_heartbeat(struct groups *service, struct coordinator_call *ca
                           .arena = call->arena,
                           .request = r,
                           .response = call->response};
-    wire_defaults(&wire_streams_group_heartbeat_response, h.response);
     int16_t error = read_request(&h);
     if (error == KAFKA_NONE) {
         h.base.shard = groups_find_shard(service, r->group_id, &error);

@@ -203,11 +203,6 @@ static void apply_topology(struct modern_group *modern, struct wire_str name UNU
     modern->stored_bytes += group->topology != NULL ? topology_bytes(group->topology) : 0;
 }
 
-static void write_topology_tombstone(const struct modern_group *group, struct modern_batch *batch)
-{
-    modern_write_record(batch, group->protocol->own_record, WIRE_STR_NULL, NULL);
-}
-
 static void free_group(struct modern_group *modern, int16_t error)
 {
     struct streams_group *group = streams_group_of(modern);
@@ -257,12 +252,6 @@ static void on_removal(struct modern_batch *batch UNUSED, const struct modern_me
             streams_endpoints_changed(streams_group_of(leaving->members[i]->group));
         }
     }
-}
-
-static struct modern_settings settings(const struct modern_group *group)
-{
-    return modern_group_settings(group, HEARTBEAT_PROTOCOL_STREAMS,
-                                 group->service->config.streams.max_size);
 }
 
 static struct group_summary summarize(const struct group *base)
@@ -343,7 +332,7 @@ const struct modern_protocol streams_protocol = {
              .free = modern_group_free},
     .group_size = sizeof(struct streams_group),
     .member_size = sizeof(struct streams_member),
-    .settings = settings,
+    .heartbeat_protocol = HEARTBEAT_PROTOCOL_STREAMS,
 
     .epoch_record = {RECORD_STREAMS_GROUP, &wire_streams_group_metadata_value},
     .member_record = {RECORD_STREAMS_MEMBER, &wire_streams_group_member_metadata_value},
@@ -358,7 +347,6 @@ const struct modern_protocol streams_protocol = {
     .read_target = read_target,
     .read_current = read_current,
     .apply_own_record = apply_topology,
-    .write_own_tombstones = write_topology_tombstone,
     .free_group = free_group,
 
     .blank_metadata = &blank_metadata,

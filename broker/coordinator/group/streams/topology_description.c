@@ -142,7 +142,6 @@ static int16_t update(struct groups *service, struct coordinator_call *call)
 void streams_group_update_description(struct groups *service, struct coordinator_call *call)
 {
     update_response *response = call->response;
-    wire_defaults(&wire_streams_group_topology_description_update_response, response);
     response->error_code = update(service, call);
     coordinator_call_done(call);
 }
