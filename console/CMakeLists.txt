@@ -21,7 +21,7 @@ file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 module(console_model FOLDERS model model/fields USES acl placement sasl wire base LINKS PkgConfig::JANSSON)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
-module(console_config FOLDERS cluster/config USES aws oauth_client sasl_client client net_layers net providers secrets
+module(console_config FOLDERS cluster/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets
   LINKS PkgConfig::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire LINKS PkgConfig::JANSSON)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::CURL)

@@ -21,8 +21,8 @@ enum {
     RENEW_AFTER_REJECTION_MS = 1000
 };
 
-/* One attempt to fetch credentials. A source sets `is_configured` once it knows that it is the one
- * to use; its error is otherwise only a reason to try the next source. */
+/* One attempt to fetch credentials. A source is the one to use if it finds a key or sets
+ * `is_configured`; its error is otherwise only a reason to try the next source. */
 struct search {
     const struct credentials_config *config;
     int64_t now_ms;
@@ -57,10 +57,8 @@ static const char *get_option(struct search *search, const char *property, const
 /* Anything else could add a header to a request. */
 static bool is_header_value(const char *text)
 {
-    while (*text >= ' ' && *text <= '~') {
-        text++;
-    }
-    return *text == '\0';
+    size_t size = strlen(text);
+    return !ARRAY_ANY(c, text, size, *c < ' ' || *c > '~');
 }
 
 /* Frees `content`, and returns it as a string without trailing white space. */
@@ -110,8 +108,7 @@ static enum err ask_local_service(struct search *search, const char *method, con
 
 static const char *copy_member(struct search *search, const json_t *object, const char *name)
 {
-    const char *value = json_string_value(json_object_get(object, name));
-    return value != NULL ? arena_strdup(&search->arena, value) : NULL;
+    return arena_strdup_or_null(&search->arena, json_string_value(json_object_get(object, name)));
 }
 
 static void read_json(struct search *search, const char *document, const char *token_name)
@@ -136,7 +133,6 @@ static enum err search_settings(struct search *search)
     search->access_key_id = search->config->access_key_id;
     search->secret_access_key = search->config->secret_access_key;
     search->session_token = search->config->session_token;
-    search->is_configured = search->access_key_id != NULL;
     return ERR_NONE;
 }
 
@@ -174,7 +170,6 @@ static enum err search_properties(struct search *search)
     search->access_key_id = get_option(search, "aws.accessKeyId", "", NULL);
     search->secret_access_key = get_option(search, "aws.secretAccessKey", "", NULL);
     search->session_token = get_option(search, "aws.sessionToken", "", NULL);
-    search->is_configured = search->access_key_id != NULL;
     return ERR_NONE;
 }
 
@@ -183,7 +178,6 @@ static enum err search_environment(struct search *search)
     search->access_key_id = get_option(search, "", "AWS_ACCESS_KEY_ID", NULL);
     search->secret_access_key = get_option(search, "", "AWS_SECRET_ACCESS_KEY", NULL);
     search->session_token = get_option(search, "", "AWS_SESSION_TOKEN", NULL);
-    search->is_configured = search->access_key_id != NULL;
     return ERR_NONE;
 }
 
@@ -334,11 +328,14 @@ static const char *get_entry(struct search *search, const char *key)
     return profile_get(&search->files, search->profile, key, &search->arena);
 }
 
+static enum err search_container(struct search *search);
+static enum err search_instance(struct search *search);
+
 /* Reads search->profile, which is the source_profile of `depth` others. */
 static enum err use_profile(struct search *search, int depth)
 {
     static const char *const UNSUPPORTED[] = {"sso_session", "sso_start_url", "login_session",
-                                              "credential_source", "credential_process"};
+                                              "credential_process"};
     struct credentials_role role = {get_entry(search, "role_arn"),
                                     get_entry(search, "role_session_name"),
                                     get_entry(search, "external_id"), NULL};
@@ -350,10 +347,17 @@ static enum err use_profile(struct search *search, int depth)
         return e;
     }
     search->is_configured = true;
-    if (source != NULL && role.arn != NULL) {
-        err_set(search->text, "the chain of source_profile entries is circular or too long");
+    const char *base = get_entry(search, "credential_source");
+    if ((source != NULL || base != NULL) && role.arn != NULL) {
+        err_set(search->text, base != NULL
+                                  ? "the profile has a credential_source, which is not available"
+                                  : "the chain of source_profile entries is circular or too long");
         search->profile = source;
-        e = depth < SOURCE_PROFILES_MAX ? use_profile(search, depth + 1) : ERR_INVALID;
+        e = str_equal(base, "Environment")                ? search_environment(search)
+            : str_equal(base, "EcsContainer")             ? search_container(search)
+            : str_equal(base, "Ec2InstanceMetadata")      ? search_instance(search)
+            : base == NULL && depth < SOURCE_PROFILES_MAX ? use_profile(search, depth + 1)
+                                                          : ERR_INVALID;
         search->is_configured = true;
         return e != ERR_NONE ? e : assume_role(search, role, NULL);
     }
@@ -375,9 +379,12 @@ static enum err use_profile(struct search *search, int depth)
     search->access_key_id = get_entry(search, "aws_access_key_id");
     search->secret_access_key = get_entry(search, "aws_secret_access_key");
     search->session_token = get_entry(search, "aws_session_token");
-    search->is_configured = search->access_key_id != NULL;
+    /* A misspelled name must not select the host's role. A profile may also set only a region. */
+    search->is_configured = search->config->requires_named_profile &&
+                            !str_equal(search->profile, "default") &&
+                            get_entry(search, "region") == NULL;
     err_set(search->text, "profile %.60s has no credentials", search->profile);
-    return search->is_configured ? ERR_NONE : ERR_NOT_FOUND;
+    return search->access_key_id != NULL ? ERR_NONE : ERR_NOT_FOUND;
 }
 
 static enum err search_profile(struct search *search)
@@ -486,8 +493,7 @@ static enum err fetch_credentials(const struct credentials_config *config, int64
                                   struct credentials *out, struct err_text *text)
 {
     struct err_text profile_problem = {""};
-    for (size_t i = 0; i < sizeof SOURCES / sizeof SOURCES[0]; i++) {
-        const struct source *source = &SOURCES[i];
+    FOR_EACH(source, SOURCES, ARRAY_LENGTH(SOURCES)) {
         bool is_required = config->source != AWS_CREDENTIALS_ANY;
         if (is_required && source->kind != config->source) {
             continue;
@@ -495,6 +501,7 @@ static enum err fetch_credentials(const struct credentials_config *config, int64
         err_set(text, "that source is not configured");
         struct search search = {.config = config, .now_ms = now_ms, .text = text};
         enum err e = source->search(&search);
+        search.is_configured |= search.access_key_id != NULL;
         bool assumes_role = e == ERR_NONE && search.is_configured && config->role.arn != NULL;
         e = assumes_role ? assume_role(&search, config->role, NULL) : e;
         if (e == ERR_NONE) {
@@ -520,15 +527,6 @@ static enum err fetch_credentials(const struct credentials_config *config, int64
     return ERR_ACCESS;
 }
 
-static int64_t choose_renewal_ms(const struct credentials *credentials, int64_t now_ms)
-{
-    if (credentials->expires_ms == INT64_MAX) {
-        return now_ms + RENEW_INTERVAL_MS;
-    }
-    int64_t renew_ms = credentials->expires_ms - RENEW_MARGIN_MS;
-    return renew_ms > now_ms + RENEW_RETRY_MS ? renew_ms : now_ms + RENEW_RETRY_MS;
-}
-
 /* The lock is not held during a fetch, so that other jobs go on with the current credentials. */
 enum err credentials_get(struct credentials_cache *cache, const struct credentials_config *config,
                          int64_t now_ms, struct credentials *out, struct err_text *text)
@@ -552,7 +550,9 @@ enum err credentials_get(struct credentials_cache *cache, const struct credentia
     }
     pthread_mutex_lock(&cache->lock);
     *out = cache->current = fetched;
-    cache->renew_ms = choose_renewal_ms(&fetched, now_ms);
+    cache->renew_ms = fetched.expires_ms == INT64_MAX
+                          ? now_ms + RENEW_INTERVAL_MS
+                          : MAX(fetched.expires_ms - RENEW_MARGIN_MS, now_ms + RENEW_RETRY_MS);
     pthread_mutex_unlock(&cache->lock);
     return ERR_NONE;
 }

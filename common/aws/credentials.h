@@ -42,6 +42,7 @@ struct credentials_config {
     const char *session_token;
     const char *credentials_file; /* The broker's properties file with those three. */
     const char *profile;          /* Overrides AWS_PROFILE. */
+    bool requires_named_profile;  /* Unlike in Java, an unknown AWS_PROFILE ends the search. */
     struct credentials_role role; /* Assumed with the credentials that are found. */
     const char *region;           /* For STS, unless the environment names one. Required. */
     const char *program;          /* The default name of a role's session. */

@@ -30,6 +30,14 @@ credential_process = echo '{json.dumps({'Version': 1, 'AccessKeyId': 'ASIARUN', 
 [profile chained]
 role_arn = {ROLE}
 source_profile = process
+[profile instance]
+role_arn = {ROLE}
+credential_source = Ec2InstanceMetadata
+[profile environment]
+role_arn = {ROLE}
+credential_source = Environment
+[profile regional]
+region = sa-east-1
 [profile circular]
 role_arn = {ROLE}
 source_profile = circular
@@ -87,11 +95,20 @@ class IamLogin(Fixture):
         self.assertEqual(self.login(IAM, f'awsProfileName="keys" awsRoleArn="{ROLE}" awsDebugCreds=true')[0], 'AKIAFILE')
         self.assertEqual(self.login(OAUTH, 'awsProfileName=process')[0], 'ASIARUN')
         self.assertEqual(self.login(AWS_ACCESS_KEY_ID='')[0], 'ASIAEC2')
+        self.assertEqual(self.login(AWS_ACCESS_KEY_ID='', AWS_PROFILE='regional')[0], 'ASIAEC2')
+
+    def test_warnings(self):
+        for form in IAM, OAUTH:
+            errors = self.run_console(form, 'awsMaxRetries="7"').stderr
+            self.assertIn('awsMaxRetries has no effect', errors)
+            self.assertEqual(errors.count('IAM login is not encrypted'), 1)
 
     def test_roles(self):
         for options, call in {
             f'awsRoleArn="{ROLE}" awsRoleSessionName="a@b" awsRoleExternalId="x+y" awsStsRegion="eu-north-1"': ('AKIAENV', 'eu-north-1', ROLE, 'a@b', 'x+y'),
             f'awsRoleArn="{ROLE}" awsRoleAccessKeyId=OWN awsRoleSecretAccessKey="{secret_of("OWN")}"': ('OWN', 'us-west-2', ROLE, 'aws-msk-iam-auth', None),
+            'awsProfileName=instance': ('ASIAEC2', 'us-west-2', ROLE, 'aws-msk-iam-auth', None),
+            'awsProfileName=environment': ('AKIAENV', 'us-west-2', ROLE, 'aws-msk-iam-auth', None),
             'awsProfileName=chained': ('ASIARUN', 'us-west-2', ROLE, 'aws-msk-iam-auth', None),
         }.items():
             self.assertEqual((self.login(IAM, options)[0], self.sts.calls), ('ASIA1', [call]))
@@ -105,6 +122,7 @@ class IamLogin(Fixture):
             (IAM, '', {'host': 'kafka.example', 'AWS_REGION': ''}, 'set AWS_REGION'),
             (IAM, '', {'AWS_ACCESS_KEY_ID': '', 'AWS_EC2_METADATA_DISABLED': 'true'}, 'no credentials were found; set AWS_PROFILE'),
             (IAM, 'awsProfileName=missing', {}, 'profile missing has no credentials'),
+            (IAM, '', {'AWS_ACCESS_KEY_ID': '', 'AWS_PROFILE': 'missing'}, 'profile missing has no credentials'),
             (IAM, 'awsProfileName=circular', {}, 'circular or too long'),
             (IAM, 'awsProfileName=failing', {}, 'credential_process failed'),
             (IAM, 'awsProfileName=sso', {}, 'export-credentials'),

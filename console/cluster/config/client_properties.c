@@ -8,6 +8,7 @@
 #include "common/providers/config_providers.h"
 #include "common/sasl/secret_text.h"
 #include "common/secrets/secrets.h"
+#include "console/cluster/config/iam_login.h"
 #include "common/secrets/read_file.h"
 
 enum { MAX_ENTRIES = 10000 };
@@ -177,6 +178,16 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
         config_providers_resolve(&providers, def, name, entry->value, entry->origin, text);
     if (value == NULL) {
         return ERR_INVALID;
+    }
+    static const char *const unused[] = {"awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs"};
+    FOR_EACH(option, unused, ARRAY_LENGTH(unused)) {
+        if (str_equal(name, "sasl.jaas.config") && strstr(value, *option) != NULL) {
+            warn(l, arena_printf(&l->arena, "the JAAS option %s has no effect", *option));
+        }
+    }
+    if ((str_equal(value, IAM_MECHANISM) || str_equal(value, IAM_OAUTH_HANDLER)) &&
+        !client_config_uses(l->settings, "SSL")) {
+        warn(l, "the IAM login is not encrypted and can be reused; set security.protocol=SASL_SSL");
     }
     enum err e = settings_set(l->settings, name, value, SETTING_FROM_FILE, entry->origin, text);
     if (e != ERR_NONE && def->unsupported_reason != NULL) {

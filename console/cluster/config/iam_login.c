@@ -21,6 +21,7 @@
 #include "common/client/http_request.h"
 #include "common/sasl/scram.h"
 #include "common/secrets/read_file.h"
+#include "console/model/clock.h"
 
 enum {
     REUSE_MS = 500,
@@ -62,13 +63,6 @@ struct iam_session {
     int64_t start_ms;
     bool awaits_acceptance;
 };
-
-static int64_t get_wall_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-}
 
 static const char *find_truststore(const void *ctx, const char *name)
 {
@@ -154,8 +148,8 @@ static void *fetch_identity(void *ctx)
     credentials_find_region(&l->config, next->region, sizeof next->region);
     l->config.region = next->region[0] != '\0' ? next->region : l->sts_region;
     next->error =
-        credentials_get(&l->cache, &l->config, get_wall_ms(), &next->credentials, &next->why);
-    next->time_ms = get_wall_ms();
+        credentials_get(&l->cache, &l->config, clock_ms(), &next->credentials, &next->why);
+    next->time_ms = clock_ms();
     l->has_finished = true;
     return NULL;
 }
@@ -187,9 +181,7 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
     LOCAL_ARENA(arena);
     const char *signed_host =
         host != NULL ? host : arena_printf(&arena, "kafka.%s.amazonaws.com", region);
-    struct signed_request request = {.service = "kafka-cluster",
-                                     .method = "GET",
-                                     .path = "/",
+    struct signed_request request = {"kafka-cluster", "GET", "/",
                                      .query = "Action=kafka-cluster%3AConnect"};
     char *query =
         arena_printf(&arena, "%s&User-Agent=barnabas%%2F%s",
@@ -215,9 +207,8 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
         json_object_set_new(message, name, json_string(value));
         curl_free(value);
     }
-    size_t size = json_dumpb(message, NULL, 0, JSON_COMPACT);
-    char *json = arena_alloc(&arena, size + 1);
-    bytes_append(out, json, json_dumpb(message, json, size, JSON_COMPACT));
+    AUTO_FREE char *json = json_dumps(message, JSON_COMPACT);
+    bytes_printf(out, "%s", json != NULL ? json : "");
 }
 
 static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice challenge,
@@ -236,7 +227,7 @@ static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice cha
                 challenge.size > 0 ? (const char *)challenge.data : "");
         return s->awaits_acceptance ? CLIENT_SASL_FAILED : CLIENT_SASL_DONE;
     }
-    if (!poll_identity(s, get_wall_ms())) {
+    if (!poll_identity(s, clock_ms())) {
         return ERR_FAIL(why, CLIENT_SASL_BUSY,
                         "AWS IAM: timed out waiting for credentials; check them with `aws sts "
                         "get-caller-identity`");
@@ -253,8 +244,7 @@ static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice cha
     sasl->user =
         arena_printf(&s->arena, "%s (from %s, for %s)", identity->credentials.access_key_id,
                      identity->credentials.origin, region);
-    iam_login_sign(&identity->credentials, region, uses_oauth ? NULL : s->host, get_wall_ms(),
-                   reply);
+    iam_login_sign(&identity->credentials, region, uses_oauth ? NULL : s->host, clock_ms(), reply);
     s->awaits_acceptance = true;
     return CLIENT_SASL_SEND;
 }
@@ -272,7 +262,7 @@ static void free_iam_session(struct client_sasl *sasl)
 struct client_sasl *iam_login_start(struct iam_login *l, const char *host)
 {
     struct iam_session *s =
-        MEM_NEW(struct iam_session, .login = l, .region = "", .start_ms = get_wall_ms());
+        MEM_NEW(struct iam_session, .login = l, .region = "", .start_ms = clock_ms());
     s->sasl = (struct client_sasl){l->uses_oauth ? "OAUTHBEARER" : IAM_MECHANISM, "", iam_step,
                                    free_iam_session};
     s->host = arena_strdup(&s->arena, host);
@@ -308,13 +298,13 @@ struct iam_login *iam_login_new(bool uses_oauth, const struct jaas *jaas, const 
                         "the JAAS option awsShouldUseFips needs the FIPS endpoint of STS in "
                         "AWS_ENDPOINT_URL_STS");
     }
-    struct iam_login *l = mem_zalloc(sizeof *l);
+    struct iam_login *l = MEM_NEW(struct iam_login, .uses_oauth = uses_oauth);
     struct credentials_config *c = &l->config;
     pthread_mutex_init(&l->cache.lock, NULL);
-    l->uses_oauth = uses_oauth;
     l->socks5 = arena_strdup_or_null(&l->arena, socks5);
     /* A trust policy may require the Java library's session name. */
     *c = (struct credentials_config){.profile = copy_option(l, jaas, "awsProfileName"),
+                                     .requires_named_profile = true,
                                      .program = "aws-msk-iam-auth",
                                      .key_settings = "AWS_PROFILE or awsProfileName",
                                      .key_origin = "awsRoleAccessKeyId",
@@ -336,9 +326,8 @@ struct iam_login *iam_login_new(bool uses_oauth, const struct jaas *jaas, const 
         iam_login_free(l);
         return ERR_FAIL(text, NULL,
                         "awsAddDefaultProviders=false needs awsProfileName or awsRoleArn");
-    } else if (key != NULL &&
-               key[0] != '\0') { /* The library prefers these keys to -Daws.* ones. */
-        c->source = AWS_CREDENTIALS_ENVIRONMENT;
+    } else if (key != NULL && key[0] != '\0') {
+        c->source = AWS_CREDENTIALS_ENVIRONMENT; /* Java prefers these keys to -Daws.* ones. */
     }
     return l;
 }
