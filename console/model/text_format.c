@@ -183,7 +183,7 @@ static const char *placeholder_text(int64_t value)
 char *text_number(int64_t value, char out[TEXT_MAX])
 {
     return model_known(value) ? text_format(out, "%" PRId64, value)
-                              : text_format(out, "%s", placeholder_text(value));
+                              : strncpy(out, placeholder_text(value), TEXT_MAX - 1);
 }
 
 char *text_group_digits(char text[TEXT_MAX])

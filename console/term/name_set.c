@@ -120,18 +120,15 @@ static char *join_words(const struct words *w, int end, char out[TEXT_MAX])
 /* Returns true if `other` has the remaining words of `w` in the same order, and the same end. */
 static bool could_be(const struct words *w, const char *other)
 {
-    const char *end = other + strlen(other);
-    for (int i = 0; i < w->count; i++) {
-        const char *word = w->name + w->starts[i];
-        size_t size = w->starts[i + 1] - w->starts[i];
-        if (w->dropped[i]) {
-            continue;
-        }
-        if (size > (size_t)(end - other)) {
-            return false;
-        }
-        other = i == w->count - 1 ? end - size : other;
-        other = memmem(other, (size_t)(end - other), word, size);
+    /* The end is compared first, because it rules out most names. It is never dropped. */
+    const char *last = w->name + w->starts[MAX(w->count - 1, 0)];
+    if (!ends_with(other, last)) {
+        return false;
+    }
+    const char *end = other + strlen(other) - strlen(last);
+    for (int i = 0; i + 1 < w->count; i++) {
+        size_t size = w->dropped[i] ? 0 : w->starts[i + 1] - w->starts[i];
+        other = memmem(other, (size_t)(end - other), w->name + w->starts[i], size);
         if (other == NULL) {
             return false;
         }

@@ -42,9 +42,18 @@ void table_get_cell(const struct table *t, int column, const struct row *row, st
     column_fill(&t->columns[column], t->model, row, cell);
 }
 
+/* In UTF-8, REG_ICASE is several times slower than matching text in lower case. */
+static char *lower_ascii(char *text)
+{
+    for (char *c = text; *c != '\0'; c++) {
+        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
+    }
+    return text;
+}
+
 /* Returns true if the filter matches the end of a row's "NAME-NUMBER" or "NAME:NUMBER", the forms
  * in which events and commands name a partition. "orders-3" must not match orders-30. */
-static bool matches_partition(const struct table *t, const struct row *row, const regex_t *regex)
+static bool matches_partition(const struct table *t, const struct row *row)
 {
     struct cell name;
     struct cell number;
@@ -60,41 +69,36 @@ static bool matches_partition(const struct table *t, const struct row *row, cons
     size_t separator = strlen(name.text);
     text_add(name.text, "%c%s", t->search_separator, number.text);
     /* A filter that is still being typed ends at the separator. */
-    return regexec(regex, name.text, 1, &match, 0) == 0 && (size_t)match.rm_so <= separator &&
+    return regexec(&t->search, lower_ascii(name.text), 1, &match, 0) == 0 &&
+           (size_t)match.rm_so <= separator &&
            (name.text[match.rm_eo] == '\0' || (size_t)match.rm_eo == separator + 1);
 }
 
 /* Matches the text of the row's cells, with numbers as they are drawn if `grouped` is set. */
-static bool matches_cells(const struct table *t, const struct row *row, const regex_t *regex,
-                          bool grouped)
+static bool matches_cells(const struct table *t, const struct row *row, bool grouped)
 {
     char line[TABLE_MAX_COLUMNS * 64] = "";
     size_t at = 0;
     struct cell cell;
-    for (int c = 0; c < t->column_count; c++) {
+    for (int c = 0; c < t->column_count && at < sizeof line - 2; c++) {
         table_get_cell(t, c, row, &cell);
         if (grouped) {
             cell_group_digits(&cell);
         }
-        size_t size = strlen(cell.text);
-        size_t available = sizeof line - 2 - at;
-        size = MIN(size, available);
+        size_t size = strnlen(cell.text, sizeof line - 2 - at);
         memcpy(line + at, cell.text, size);
         at += size;
         line[at++] = ' ';
-        if (at >= sizeof line - 2) {
-            break;
-        }
     }
     line[at] = '\0';
-    return regexec(regex, line, 0, NULL, 0) == 0;
+    return regexec(&t->search, lower_ascii(line), 0, NULL, 0) == 0;
 }
 
 static bool matches(const struct table *t, const struct row *row)
 {
-    bool found = matches_cells(t, row, &t->search, false) ||
-                 (t->search_has_comma && matches_cells(t, row, &t->search, true)) ||
-                 (t->search_separator != '\0' && matches_partition(t, row, &t->search));
+    bool found = matches_cells(t, row, false) ||
+                 (t->search_has_comma && matches_cells(t, row, true)) ||
+                 (t->search_separator != '\0' && matches_partition(t, row));
     return found != t->search_inverse;
 }
 
@@ -122,9 +126,8 @@ static void sort_shown(struct table *t)
     struct cell cell;
     for (size_t i = 0; i < t->shown_count; i++) {
         table_get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
-        items[i].row = t->shown[i];
-        items[i].number = cell.number;
-        items[i].text = cell.numeric ? NULL : mem_strdup(cell.text);
+        items[i] = (struct sort_item){t->shown[i], cell.number,
+                                      cell.numeric ? NULL : mem_strdup(cell.text)};
     }
     qsort_r(items, t->shown_count, sizeof *items, compare_items, &t->sort_descending);
     for (size_t i = 0; i < t->shown_count; i++) {
@@ -226,7 +229,11 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
     bool inverse = expression[0] == '!';
     const char *pattern = expression + (inverse ? 1 : 0);
     if (pattern[0] != '\0') {
-        int status = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE);
+        bool needs_flag =
+            ARRAY_ANY(c, pattern, strlen(pattern), (uint8_t)*c > '~' || *c == '[' || *c == '\\');
+        int status = needs_flag
+                         ? regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE)
+                         : regcomp(&regex, lower_ascii(TEXT_FORMAT("%s", pattern)), REG_EXTENDED);
         if (status != 0) {
             char why[100];
             regerror(status, &regex, why, sizeof why);
@@ -389,8 +396,7 @@ bool table_mark(struct table *t, enum input input)
     switch ((int)input) {
     case INPUT_MARK:
         if (row != NULL) {
-            bool marked = row_selection_has(&t->marks, row->id.name, row->id.number);
-            row_selection_set(&t->marks, row->id.name, row->id.number, !marked);
+            row_selection_set(&t->marks, row->id.name, row->id.number, !is_marked(t, t->selected));
             table_move(t, INPUT_DOWN, 1);
         }
         return true;
@@ -488,7 +494,8 @@ void table_print(struct table *t, FILE *to)
 
 void cell_text(struct cell *c, const char *text)
 {
-    snprintf(c->text, sizeof c->text, "%s", text == NULL ? glyph(GLYPH_MISSING) : text);
+    text = text == NULL ? glyph(GLYPH_MISSING) : text;
+    *(char *)mempcpy(c->text, text, strnlen(text, sizeof c->text - 1)) = '\0';
 }
 
 void cell_number(struct cell *c, int64_t number)

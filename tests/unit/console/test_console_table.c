@@ -248,6 +248,7 @@ static void test_filter_names_one_partition(void **state)
     assert_int_equal(count_matches("prod.eu-west-1.shop.orders-3"), 1);
     assert_int_equal(table_selected(&table)->id.number, 3);
     assert_int_equal(count_matches("ORDERS:30"), 1);
+    assert_int_equal(count_matches("[N-P]RD\\SRS:30"), 1);
     assert_int_equal(count_matches("orders-3|carts-4"), 2);
     assert_int_equal(count_matches("!orders-3"), 79);
     assert_int_equal(count_matches("orders-"), 40);
