@@ -71,7 +71,7 @@ bool poll_should_repeat(struct call *c, const struct client_result *result)
     return true;
 }
 
-static const int16_t *find_error_code(const struct call *c, const void *response)
+static int16_t *find_error_code(const struct call *c, const void *response)
 {
     const struct describe_configs_response *configs = response;
     if (c->api->key == WIRE_DESCRIBE_CONFIGS) {
@@ -125,10 +125,7 @@ struct client_result poll_review_result(struct call *c, const struct client_resu
             apply_all_configs(draft, configs, clock_ms());
         }
     } else {
-        *(int16_t *)wire_value_field(
-             wire_value_view(c->api->response, wire_api_advertised_max(c->api), response),
-             "error_code")
-             .at = r->code;
+        *find_error_code(c, response) = r->code;
     }
     if (is_authorization_error(r->code)) {
         return c->is_replaced ? (struct client_result){.response = response} : *result;

@@ -223,7 +223,12 @@ static const char *incomplete_reason(const struct ui *ui, char hidden[TEXT_MAX])
     for (int i = 0; shown->security.restricted && i < MODEL_PART_COUNT; i++) {
         permitted &= ~((unsigned)(shown->parts[i].state == MODEL_UNAUTHORIZED) << i);
     }
-    const char *why = model_freshness_of(shown, permitted).why;
+    /* A provider may forbid several of the view's requests. That for the rows matters most. */
+    enum model_part_id rows = ui_view(ui)->ops->rows_from;
+    const char *why = shown->parts[rows].is_unsupported
+                          ? model_freshness_of(shown, permitted & 1u << rows).why
+                          : NULL;
+    why = why != NULL ? why : model_freshness_of(shown, permitted).why;
     return why != NULL ? why : security_hidden(shown, parts, hidden);
 }
 

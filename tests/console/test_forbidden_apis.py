@@ -71,6 +71,8 @@ class ForbiddenApis(unittest.TestCase):
             terminal.keys(':quorum', 'Enter')
             terminal.expect(r'\((not available|hidden by ACLs)\)', 20)
             self.assertEqual(sum('DescribeQuorum' in line for line in terminal.screen().splitlines()), 1, terminal.screen())
+            terminal.keys('8')
+            terminal.expect('ListPartitionReassignments|hidden by ACLs.*\n(?s:.*)reassign', 20)
 
 
 if __name__ == '__main__':

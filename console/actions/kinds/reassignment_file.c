@@ -43,7 +43,7 @@ static bool begin_plan(struct action_plan *plan, const struct json_file *f, cons
     if (moves->state != MODEL_READ) {
         plan->pending = !model_part_is_refused(moves);
         text_add(plan->notice, "%s the reassignments in progress.",
-                 plan->pending ? "Waiting for" : "This user may not list");
+                 plan->pending ? "Waiting for" : "The cluster does not let this user list");
         return false;
     }
     return !f->names_dirs || !replica_dirs_await(plan, m);
