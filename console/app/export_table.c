@@ -10,19 +10,9 @@
 #include "console/app/registry_session.h"
 #include "console/model/json_strings.h"
 
-static bool ends_in(const char *path, const char *ending)
+static void print_records(const struct view *v, enum output_format format, FILE *to)
 {
-    return strlen(path) > strlen(ending) && ends_with(path, ending);
-}
-
-static enum output_format format_of_path(const char *path)
-{
-    return ends_in(path, ".json") ? FORMAT_JSON : ends_in(path, ".csv") ? FORMAT_CSV : FORMAT_TABLE;
-}
-
-static void print_records(const struct view *v, const char *path, FILE *to)
-{
-    struct record_output output = {.to = to, .json_array = true, .format = format_of_path(path)};
+    struct record_output output = {.to = to, .json_array = true, .format = format};
     if (v->message != NULL) {
         record_output_print(&output, v->message);
     }
@@ -32,21 +22,21 @@ static void print_records(const struct view *v, const char *path, FILE *to)
     record_output_finish(&output);
 }
 
-static void print_rows(struct ui *ui, const char *path, FILE *to)
+static void print_rows(struct ui *ui, enum output_format format, FILE *to)
 {
     struct view *v = ui_view(ui);
     struct gaps gaps = listing_gaps_find(ui_displayed_model(ui), &v->scope, 0);
     if (v->ops->shows_records) {
-        print_records(v, path, to);
+        print_records(v, format, to);
     } else if (v->registry != NULL) {
-        registry_session_print(v, format_of_path(path), to);
-    } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
+        registry_session_print(v, format, to);
+    } else if (v->id == VIEW_CONTEXTS && format == FORMAT_JSON) {
         json_text_print_new(json_of_contexts(v->contexts), to);
-    } else if (v->history != NULL && ends_in(path, ".json")) {
+    } else if (v->history != NULL && format == FORMAT_JSON) {
         change_commands_print_json(v, to);
-    } else if (ends_in(path, ".csv")) {
+    } else if (format == FORMAT_CSV) {
         csv_print(v, &gaps, to);
-    } else if (ends_in(path, ".json")) {
+    } else if (format == FORMAT_JSON) {
         json_print(ui_displayed_model(ui), &v->scope, &gaps, to);
     } else {
         table_print(&v->table, to);
@@ -57,12 +47,12 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
 /* Exports the displayed table to a new file at `path`. An existing file is never overwritten. */
 static void write_rows(struct ui *ui, const char *path)
 {
-    bool json = ends_in(path, ".json");
+    bool json = ends_with(path, ".json");
     const struct view *v = ui_view(ui);
     bool unread = v->id == VIEW_CONTEXTS   ? v->contexts == NULL
                   : v->ops->shows_registry ? v->registry == NULL
                                            : ui_displayed_model(ui) == NULL;
-    bool csv = ends_in(path, ".csv");
+    bool csv = ends_with(path, ".csv");
     if ((json || csv) && (v->id == VIEW_HELP || v->id == VIEW_SCHEMA || unread ||
                           (v->ops->shows_changes && v->history == NULL))) {
         UI_INFORM(ui, "this screen has no data to export as %s", json ? "JSON" : "CSV");
@@ -72,7 +62,7 @@ static void write_rows(struct ui *ui, const char *path)
     FILE *to = fd < 0 ? NULL : fdopen(fd, "w");
     bool written = to != NULL;
     if (written) {
-        print_rows(ui, path, to);
+        print_rows(ui, json ? FORMAT_JSON : csv ? FORMAT_CSV : FORMAT_TABLE, to);
         written = ferror(to) == 0;
         written = fclose(to) == 0 && written;
     }
