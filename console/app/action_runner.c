@@ -289,8 +289,9 @@ static int status_of(const struct runner *p)
         return RUN_ACTION_DRIFT;
     }
     if (p->options->dry_run || a->plan.already_applied) {
-        return a->plan.possible && action_left_out_count(a) > 0 ? RUN_ACTION_FAILED
-                                                                : RUN_ACTION_DONE;
+        return a->plan.possible && (action_left_out_count(a) > 0 || a->plan.expects_refusal)
+                   ? RUN_ACTION_FAILED
+                   : RUN_ACTION_DONE;
     }
     if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
         return RUN_ACTION_UNKNOWN;

@@ -425,7 +425,7 @@ static const struct command commands[] = {
      .view = &view_schema_diff, .run = registry_session_run, .example = "orders-value 1 3"},
     {"schema check", SCHEMA_SYNOPSIS,
      "test a schema, with its references; exits with 0 (compatible), 1 (not) or 3 (unknown)",
-     .run = registry_session_run, .formats = "csv", .example = "orders-value order.avsc"},
+     .view = &view_schema_check, .run = registry_session_run, .example = "orders-value order.avsc"},
     {"schema register", SCHEMA_SYNOPSIS, "add a schema as the subject's next version",
      .action = &action_schema_register, .example = "orders-value order.proto money.proto=money:1"},
     {"schema set-compatibility", "SUBJECT LEVEL",

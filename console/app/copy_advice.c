@@ -1,20 +1,7 @@
 #include "console/app/commands.h"
 
 #include "console/actions/engine/kafka_command.h"
-
-static void add_connection(struct bytes *out, const struct target *t)
-{
-    if (t->context != NULL && !t->context_is_inferred) {
-        kafka_command_option(out, "-c", t->context);
-    }
-    if (!t->address_from_context) {
-        kafka_command_option(out, "-b", t->bootstrap);
-    }
-    for (int i = 0; i < t->set_count; i++) {
-        bytes_printf(out, " --%s", t->set[i].option);
-        kafka_command_option(out, "", t->set[i].value);
-    }
-}
+#include "console/app/print_action.h"
 
 static void add_position(struct bytes *out, const char *option, struct position p)
 {
@@ -65,8 +52,12 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
         return;
     }
     LOCAL_BYTES(command);
-    bytes_printf(&command, "barnabas");
-    add_connection(&command, ui->target);
+    bytes_printf(&command, "barnabas%s", print_connection_options(ui->target, &list->query.arena));
+    FOR_EACH(set, ui->target->set, ui->target->set_count) {
+        if (starts_with(set->name, "protobuf.")) { /* The conditions apply to decoded records. */
+            kafka_command_option(&command, TEXT_FORMAT("--%s", set->option), set->value);
+        }
+    }
     /* The option comes first, so that a part of a wrapped command copies nothing. */
     bytes_printf(&command, " topic copy --dry-run");
     for (int i = 0; i < call->count; i++) {

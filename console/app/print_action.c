@@ -109,33 +109,25 @@ void print_progress_end(struct progress_printer *p)
     }
 }
 
-static const char *add_option(struct arena *arena, const char *options, const char *dashes,
-                              const char *name, const char *value)
-{
-    LOCAL_BYTES(word);
-    kafka_command_option(&word, "", value);
-    return arena_printf(arena, "%s %s%s%s", options, dashes, name, (const char *)word.data);
-}
-
 const char *print_connection_options(const struct target *t, struct arena *arena)
 {
-    const char *options = "";
+    LOCAL_BYTES(out);
     if (t->context != NULL && !t->context_is_inferred) {
-        options = add_option(arena, options, "-", "c", t->context);
+        kafka_command_option(&out, "-c", t->context);
     }
     if (!t->address_from_context) {
-        options = add_option(arena, options, "-", "b", t->bootstrap);
+        kafka_command_option(&out, "-b", t->bootstrap);
     }
-    for (int i = 0; i < t->set_count; i++) {
-        if (!starts_with(t->set[i].name, "protobuf.")) {
+    FOR_EACH(set, t->set, t->set_count) {
+        if (!starts_with(set->name, "protobuf.")) {
             /* A URL may contain a password. */
-            options = add_option(arena, options, "--", t->set[i].option,
-                                 ends_with(t->set[i].name, ".url")
-                                     ? connector_secret_mask(arena, "", t->set[i].value, NULL)
-                                     : t->set[i].value);
+            kafka_command_option(&out, TEXT_FORMAT("--%s", set->option),
+                                 ends_with(set->name, ".url")
+                                     ? connector_secret_mask(arena, "", set->value, NULL)
+                                     : set->value);
         }
     }
-    return options;
+    return out.size > 0 ? arena_strdup(arena, (const char *)out.data) : "";
 }
 
 void print_advice(const char *text, const struct target *t, FILE *to)

@@ -17,7 +17,7 @@ struct cached_response {
     struct list link; /* In the queue, unless it is in flight or not wanted. */
     struct registry_session *session;
     char *path;
-    json_t *request_body; /* Borrowed. */
+    json_t *request_body;
     struct rest_response response;
     char *message;
     uint64_t read_ms; /* The loop's time at the response, or 0 before the first. */
@@ -35,7 +35,8 @@ struct registry_session {
     int in_flight;
     uint64_t stale_ms; /* Responses up to this time of the loop are requested again. */
     bool needs_redraw;
-    bool needs_load; /* The view's last load() used a response that is missing or stale. */
+    bool needs_load;         /* The view's last load() used a response that is missing or stale. */
+    const struct view *view; /* The view of that load(). It may have been freed. */
     struct registry_reader loaded; /* The reader as that load() left it. */
 };
 
@@ -54,17 +55,24 @@ static const struct rest_response *get_cached(struct registry_reader *r, const c
         return s->client == NULL ? &unset : &full;
     }
     if (c == NULL && !r->is_passive) {
-        c = MEM_NEW(struct cached_response, .session = s, .path = mem_strdup(path),
-                    .request_body = body);
+        c = MEM_NEW(struct cached_response, .session = s, .path = mem_strdup(path));
         list_init(&c->link);
         HASH_ADD_KEYPTR(hh, s->cache, c->path, (unsigned)strlen(path), c);
         s->cached_bytes += sizeof *c + strlen(path);
     }
-    if (c != NULL && !r->is_passive && c->read_ms <= s->stale_ms && !c->is_in_flight &&
-        list_empty(&c->link)) {
+    if (c != NULL && body != NULL && !json_equal(body, c->request_body)) { /* Another schema. */
+        rest_client_cancel(s->client, c);
+        s->in_flight -= c->is_in_flight;
+        c->is_in_flight = false;
+        c->read_ms = 0;
+        json_decref(c->request_body);
+        c->request_body = json_incref(body);
+    }
+    bool is_wanted = c != NULL && !r->is_passive && c->read_ms <= s->stale_ms;
+    if (is_wanted && !c->is_in_flight && list_empty(&c->link)) {
         list_push(&s->queue, &c->link);
     }
-    s->needs_load |= c != NULL && !r->is_passive && c->read_ms <= s->stale_ms;
+    s->needs_load |= is_wanted;
     return c != NULL && c->read_ms != 0 ? &c->response : NULL;
 }
 
@@ -76,6 +84,7 @@ static void clear_cache(struct registry_session *s)
         next = c->hh.next;
         rest_client_cancel(s->client, c);
         json_decref(c->response.body);
+        json_decref(c->request_body);
         mem_free(c->message);
         mem_free(c->path);
         mem_free(c);
@@ -168,7 +177,8 @@ static void reload_from_cache(struct registry_session *s, struct view *v)
     const struct table *t = &v->table;
     while (list_pop(&s->queue) != NULL) {
     }
-    if (s->needs_load || v->registry == NULL) {
+    if (s->needs_load || v->registry == NULL || v != s->view) {
+        s->view = v;
         s->needs_load = false;
         s->reader = (struct registry_reader){.get = get_cached};
         v->registry = &s->reader;
@@ -223,7 +233,7 @@ void registry_session_update(struct record_session *screen)
             clear_cache(s);
         }
     }
-    if (v->registry == NULL) {
+    if (v->registry == NULL || v != s->view) {
         reload_from_cache(s, v);
     }
     if (!uv_is_active((uv_handle_t *)&s->timer)) {
@@ -264,40 +274,11 @@ void registry_session_print(struct view *v, enum output_format format, FILE *to)
     }
 }
 
-/* Makes `v` a listing of one check, and returns the verdict. */
-static bool load_check(struct registry_session *s, struct view *v, const char *subject,
-                       json_t *schema)
-{
-    static const struct view_ops ops = {.fields = &registry_check_fields};
-    struct registry_reader *r = v->registry = &s->reader;
-    *r = (struct registry_reader){get_cached, .arena = &v->arena};
-    struct registry_check c = registry_check_schema(r, subject, schema);
-    v->ops = &ops;
-    if (!r->is_pending && r->error.text[0] == '\0') {
-        LOCAL_BYTES(text);
-        bytes_printf(&text, "%s", TEXT_SAFE(registry_format_verdict(&c, TEXT_BUFFER)));
-        FOR_EACH(reason, c.reasons.entries, c.reasons.number) {
-            bytes_printf(&text, "\n  - ");
-            record_format_line(message_text_bytes(reason->text), INT32_MAX, RECORD_FORMAT_TEXT,
-                               &text);
-        }
-        table_add(&v->table, (struct row){{"", 0},
-                                          arena_dup(r->arena, &c, sizeof c),
-                                          arena_strdup(r->arena, (char *)text.data)});
-        table_end(&v->table);
-    }
-    return c.is_compatible;
-}
-
 int registry_session_run(const struct options *o)
 {
-    struct command_target target = {.view = VIEW_TARGET(VIEW_SCHEMA_TEXT)};
+    struct command_target target;
     struct err_text text;
-    bool is_check = o->command->view == NULL;
-    json_auto_t *schema =
-        is_check ? registry_parse_schema(o->words + 1, o->word_count - 1, &text) : NULL;
-    if (is_check ? schema == NULL
-                 : !command_target_parse(&target, o->command, o->words, o->word_count, &text)) {
+    if (!command_target_parse(&target, o->command, o->words, o->word_count, &text)) {
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 2;
     }
@@ -305,18 +286,14 @@ int registry_session_run(const struct options *o)
     session_open(&session, NULL, NULL);
     struct registry_session *s = open_registry(&session.loop, &o->target, o->timeout_ms);
     struct view *v = view_new(&target.view);
-    int status = 0;
     do {
-        if (is_check) {
-            status = !load_check(s, v, o->words[0], schema);
-        } else {
-            reload_from_cache(s, v);
-        }
+        reload_from_cache(s, v);
         send_queued(s);
         session_run(&session); /* The loop ends when no request is left. */
     } while (s->reader.is_pending);
     registry_session_print(v, o->format, stdout);
-    status = fflush(stdout) == 0 ? status : 3;
+    const struct registry_check *check = v->id == VIEW_SCHEMA_CHECK ? v->extra : NULL;
+    int status = fflush(stdout) != 0 ? 3 : check != NULL && !check->is_compatible;
     if (s->reader.error.text[0] != '\0') {
         PRINT_ERROR("%s", TEXT_SAFE(s->reader.error.text));
         status = s->client == NULL ? 2 : 3;

@@ -1,5 +1,4 @@
-/* Requests and caches what the views of a schema registry ask for, and runs their shell commands.
- */
+/* Requests and caches what the schema registry's views ask for, and runs their shell commands. */
 #pragma once
 
 #include "console/app/options.h"
@@ -15,6 +14,6 @@ void registry_session_free(struct registry_session *s);
 
 /* Prints a loaded view of the registry. */
 void registry_session_print(struct view *v, enum output_format format, FILE *to);
-/* Prints the command's view or, if it has none, runs `schema check`. No broker is needed. Returns
- * 0, 1 for an incompatible schema, 2 for invalid arguments, or 3 if the output is incomplete. */
+/* Prints the command's view. No broker is needed. Returns 0, 1 for an incompatible schema, 2 for
+ * invalid arguments, or 3 if the output is incomplete. */
 int registry_session_run(const struct options *o);

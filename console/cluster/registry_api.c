@@ -22,7 +22,8 @@ static const json_t *read_json(struct registry_reader *r, const char *path, json
     }
     /* A 404 without one of the registry's own codes means a wrong URL. */
     bool is_absent = got->error_code / 100 == 404;
-    if (is_absent && may_be_absent) {
+    /* Karapace's lookup of a bad schema fails without the cause, which other requests give. */
+    if (may_be_absent && (is_absent || (body != NULL && got->status == 422))) {
         return json_null();
     }
     if (r->error.text[0] == '\0' && !r->is_passive) {
@@ -30,6 +31,7 @@ static const json_t *read_json(struct registry_reader *r, const char *path, json
                 got->error == ERR_NONE
                     ? "the response is not a schema registry's; check schema.registry.url"
                 : got->status == 404 && !is_absent ? REGISTRY_URL_HINT
+                : got->status >= 400               ? TEXT_FORMAT(" (request: %s)", path)
                                                    : "");
     }
     return NULL;
@@ -168,6 +170,7 @@ json_t *registry_parse_schema(const char *const words[], int count, struct err_t
         if (named >= 0) {
             type = types[named];
         } else if (colon == NULL || !str_parse_unsigned(colon + 1, INT32_MAX, &version) ||
+                   version == 0 ||
                    json_array_append_new(
                        references, json_pack("{ss# ss# si}", "name", *word, (int)(equals - *word),
                                              "subject", equals + 1, (int)(colon - equals - 1),
@@ -221,16 +224,22 @@ struct registry_check registry_check_schema(struct registry_reader *r, const cha
                                             json_t *schema)
 {
     const json_t *versions = registry_list_versions(r, subject, true);
+    const json_t *wanted = json_object_get(schema, "references");
+    /* For a new subject, no other request would notice a missing reference. */
+    for (size_t i = 0; i < json_array_size(wanted); i++) {
+        const json_t *to = json_array_get(wanted, i);
+        registry_read_version(r, copy_member(r, to, "subject", ""), get_number(to, "version", 0),
+                              false);
+    }
     const json_t *found =
         read_json(r, SUBJECT_PATH(r, "/subjects/%s", subject), schema, "version", true);
-    /* Apicurio finds a schema by its text alone. */
-    const json_t *wanted = json_object_get(schema, "references");
     const json_t *stored = json_object_get(found, "references");
-    for (size_t i = 0; i < json_array_size(wanted) && json_array_size(stored) > 0; i++) {
+    for (size_t i = 0; i < json_array_size(wanted); i++) {
         const json_t *one = json_array_get(wanted, i);
+        /* Apicurio finds a schema by its text alone. */
         int at = FIND_INDEX(k, json_array_size(stored),
                             json_equal(one, json_array_get(stored, (size_t)k)));
-        found = at >= 0 ? found : NULL;
+        found = at >= 0 || json_array_size(stored) == 0 ? found : NULL;
     }
     struct registry_check c = {{subject, get_number(found, "version", MODEL_NONE),
                                 get_number(found, "id", MODEL_NONE),

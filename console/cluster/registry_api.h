@@ -3,8 +3,7 @@
  * These functions do no I/O. They compute what they can from the responses that have arrived, and
  * ask for the others. The caller repeats a call until no response is pending.
  *
- * Source: the behaviour of Karapace 6.2.0 and Apicurio 2.3.1; see tests/console/mock_registry.py.
- */
+ * Source: the behaviour of Karapace 6.2.0 and Apicurio 2.3.1; see mock_registry.py. */
 #pragma once
 
 #include "console/cluster/rest_client.h"

@@ -108,17 +108,22 @@ struct rest_client *rest_client_new(uv_loop_t *loop, const struct rest_options *
     struct setting_list urls = settings_list(o->settings, name);
     struct rest_client *c = MEM_NEW(struct rest_client, .multi = curl_multi_init());
     ASSERT(c->multi != NULL);
-    c->options = (struct rest_options){.service = arena_strdup(&c->arena, o->service),
+    c->options = (struct rest_options){arena_strdup(&c->arena, o->service),
                                        .prefix = arena_strdup(&c->arena, o->prefix),
-                                       .timeout_ms = o->timeout_ms,
-                                       .max_response_bytes = o->max_response_bytes > 0
-                                                                 ? o->max_response_bytes
-                                                                 : REST_DEFAULT_MAX_BYTES};
+                                       .timeout_ms = o->timeout_ms};
+    c->options.max_response_bytes =
+        o->max_response_bytes > 0 ? o->max_response_bytes : REST_DEFAULT_MAX_BYTES;
     c->socks5 = arena_strdup_or_null(&c->arena, settings_string(o->settings, "socks5"));
     c->urls = arena_array(&c->arena, urls.count, sizeof *c->urls);
     FOR_EACH_ITEM(url, urls) {
-        c->urls[c->url_count++] =
-            arena_printf(&c->arena, "%.*s", (int)strlen(*url) - ends_with(*url, "/"), *url);
+        /* The list was also split at a password's commas. On its own, the rest would use http. */
+        const char *head = c->url_count > 0 ? c->urls[c->url_count - 1] : NULL;
+        bool is_rest = head != NULL && strstr(*url, "://") == NULL &&
+                       (strstr(head, "://") != NULL || strchr(*url, '@') != NULL);
+        c->url_count += !is_rest;
+        c->urls[c->url_count - 1] =
+            arena_printf(&c->arena, "%s%s%.*s", is_rest ? head : "", is_rest ? "," : "",
+                         (int)strlen(*url) - ends_with(*url, "/"), *url);
     }
     make_prototype(c, o);
     list_init(&c->calls);
@@ -133,9 +138,8 @@ static void end_transfer(struct rest_call *call)
 {
     if (call->transfer != NULL) {
         curl_multi_remove_handle(call->client->multi, call->transfer);
-        curl_easy_cleanup(call->transfer);
+        RELEASE_AND_NULL(curl_easy_cleanup, call->transfer);
     }
-    call->transfer = NULL;
     call->received.size = 0;
 }
 
@@ -271,16 +275,15 @@ static enum err read_rest_response(const struct rest_call *call, struct rest_res
                                : ERR_REFUSED;
 }
 
-static const char *get_printable_address(const struct rest_client *c, size_t index)
+const char *rest_client_address(const struct rest_client *c, size_t index, struct arena *arena)
 {
-    /* A comma in a password splits a URL, and only the last part has the host. */
-    const char *address = c->urls[index];
-    for (size_t i = index; i < c->url_count && (i == index || strstr(c->urls[i], "://") == NULL);
-         i++) {
-        const char *at = strrchr(c->urls[i], '@');
-        address = at != NULL ? at + 1 : address;
+    const char *url = index < c->url_count ? c->urls[index] : NULL;
+    if (url == NULL || strchr(url, '@') == NULL) {
+        return arena_strdup_or_null(arena, url);
     }
-    return address;
+    size_t colon = strcspn(url, ":@");
+    return arena_printf(arena, "%.*s%s", starts_with(url + colon, "://") ? (int)colon + 3 : 0, url,
+                        strrchr(url, '@') + 1);
 }
 
 static void finish_transfer(struct rest_client *c, struct rest_call *call, CURLcode result)
@@ -293,7 +296,7 @@ static void finish_transfer(struct rest_client *c, struct rest_call *call, CURLc
     }
     if (r.error != ERR_NONE && r.error != ERR_INVALID) {
         err_wrap(&text, "%s at %.100s", c->options.service,
-                 get_printable_address(c, call->url_index));
+                 rest_client_address(c, call->url_index, &call->arena));
         printable_replace(text.text);
     }
     long sent_bytes = 0;
@@ -318,10 +321,8 @@ static void finish_transfer(struct rest_client *c, struct rest_call *call, CURLc
 void rest_client_poll(struct rest_client *c)
 {
     int count = 0;
-    for (struct list *at = c->calls.next; at != &c->calls && count++ < REST_MAX_ACTIVE;
-         at = at->next) {
-        struct rest_call *call = CONTAINER_OF(at, struct rest_call, link);
-        if (call->transfer == NULL) {
+    LIST_FOREACH_ENTRY(call, &c->calls, struct rest_call, link) {
+        if (count++ < REST_MAX_ACTIVE && call->transfer == NULL) {
             start_transfer(c, call);
         }
     }

@@ -81,5 +81,7 @@ void rest_client_cancel(struct rest_client *c, const void *ctx);
 /* Advances the requests without waiting, and runs the callbacks of those that have finished. */
 void rest_client_poll(struct rest_client *c);
 
+/* Returns one of the URLs without its user and password, or NULL if `index` is past the last. */
+const char *rest_client_address(const struct rest_client *c, size_t index, struct arena *arena);
 /* Percent-encodes one path segment or query value. */
 const char *rest_escape(struct arena *arena, const char *text);

@@ -43,6 +43,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(b'HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s' % (status, len(data), data))
 
     do_GET = do_POST = do_PUT = do_DELETE = serve
+    log_message = staticmethod(lambda *args: None)
 
     def handle(self):
         try:
@@ -128,6 +129,10 @@ class MockRegistry(http.server.ThreadingHTTPServer):
                 return self.register(subject, body)
             case _, 'subjects', subject, *_ if subject not in self.subjects:
                 return failure(404, 40401, 'Subject %r not found.' % subject)
+            case 'POST', first, *_ if body['schema'] == '"undefined"':
+                if first == 'subjects' and self.is_apicurio:
+                    return failure(404, 40401, 'Not found.')
+                return failure(422, 42201, 'The lookup failed.' if first == 'subjects' else 'Invalid schema.')
             case 'POST', 'subjects', subject:
                 return (200, self.find(subject, body)) if self.find(subject, body) else failure(404, 40401 if self.is_apicurio else 40403, 'Not found.')
             case 'GET', 'subjects', subject, 'versions':

@@ -1,4 +1,4 @@
-"""Tests the schema commands and views. With the argument --apicurio URL, it runs the shared cases against that real registry."""
+"""Tests the schema commands and views. With the argument --apicurio URL or --karapace URL, it runs the shared cases against that real registry."""
 import csv
 import io
 import json
@@ -18,7 +18,7 @@ from mock_registry import APICURIO, KARAPACE, MockRegistry
 os.environ.update(BARNABAS=cluster_fixture.BARNABAS, CONSOLE_DRIVER=cluster_fixture.CONSOLE_DRIVER, MOCK_CLUSTER='')
 from test_resource_use import CHECK_TIMES, Console
 
-REAL_URL = sys.argv[2] if sys.argv[1:2] == ['--apicurio'] else None
+REAL_URL = sys.argv[2] if sys.argv[1:2] in (['--apicurio'], ['--karapace']) else None
 MONEY = 'syntax = "proto3";\nmessage Money {\n  int64 cents = 1;\n}\n'
 PRICE = 'syntax = "proto3";\nimport "money.proto";\nmessage Price {\n  Money net = 1;\n}\n'
 
@@ -96,7 +96,9 @@ class Karapace(RegistryTest):
         changed = self.file(record(total='string'))
         self.assertIn('is compatible at level BACKWARD', self.schema('check', changed))
         self.call('PUT', '/config/' + self.subject, compatibility='BACKWARD_TRANSITIVE')
-        self.assertEqual(self.rows('check', self.subject, changed, status=1)[0]['reasons'], ['total'] * (self.product == KARAPACE))
+        self.assertRegex(str(self.rows('check', self.subject, changed, status=1)[0]['reasons']),
+                         r"^\['(total|reader type[^']*)'\]$" if self.product == KARAPACE else r'^\[\]$')
+        self.assertRegex(self.schema('check', self.file('"undefined"'), status=3), 'HTTP 422: .*request: /compatibility/')
         self.assertIn('order.avsc:2: not valid JSON', self.schema('check', self.file('{\n,'), status=2))
         self.assertIn('add avro, json or protobuf', self.schema('check', self.file('{}', 'a.json'), status=2))
         self.schema('check', self.file(record()), 'a=b', status=2)
@@ -115,13 +117,16 @@ class Karapace(RegistryTest):
         self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1) + self.stderr)
         self.assertIn('would not make it the latest', self.schema('register', self.file(record()), status=1))
         self.assertRegex(self.schema('register', self.file(record(total='string')), status=1),
-                         'reason:? +total' if self.product == KARAPACE else 'HTTP 409: Incompatible artifact: .*total')
+                         'reason:? +(total|reader type)' if self.product == KARAPACE else 'HTTP 409: Incompatible artifact: .*total')
+        self.assertIn('NOT compatible', self.schema('register', 'order.avsc', '--dry-run', status=1))
         self.assertEqual([row['version'] for row in self.rows('describe', self.subject)], [2, 1])
 
     def test_references(self):
         self.add(MONEY, MONEY + 'message Rate {}\n', subject=self.topic, schemaType='PROTOBUF')
         self.assertEqual(self.barnabas('schema', 'show', self.topic, '1', '--format', 'raw'), self.rows('show', self.topic, '1')[0]['schema'])
         reference = 'money.proto=%s:1' % self.topic
+        self.assertIn('/versions/19', self.schema('register', self.file(PRICE, 'price.proto'), reference + '9', '--dry-run', status=1))
+        self.schema('check', 'price.proto', reference[:-1] + '0', status=2)
         self.schema('register', self.file(PRICE + '// ' + self.topic, 'price.proto'), reference)
         self.assertEqual(self.rows('describe', self.subject)[0]['references'], [reference])
         self.assertEqual([row['referenced_by'] for row in self.rows('describe', self.topic)], [[], [self.subject + ':1']])
@@ -143,7 +148,8 @@ class Karapace(RegistryTest):
             self.call('PUT', '/config/' + self.subject, compatibility='FORWARD')
             self.assertIn('changed since', self.barnabas('change', 'undo', 'last', status=1))
         self.schema('set-compatibility', 'sideways', status=2)
-        self.barnabas('schema', 'set-compatibility', '', 'NONE', status=2)
+        for subject in '', self.subject + '\r':
+            self.barnabas('schema', 'set-compatibility', subject, 'NONE', status=2)
 
     def test_terminal(self):
         self.create()
@@ -167,6 +173,8 @@ class Karapace(RegistryTest):
             see('\r', 'from version 1')
             see(':write %s/diff.json\r' % self.home, 'exported')
             self.assertEqual(json.loads(cluster_fixture.read(self.home + '/diff.json')), self.rows('diff', self.subject))
+            see(':schema check %s %s\r' % (self.subject, self.file(record(a='string'))), 'NOT compatible')
+            see(':schema check %s %s\r' % (self.subject, self.file(record(b='int'))), 'is compatible')
             self.assertEqual(console.quit(), 0)
 
 
@@ -186,11 +194,43 @@ class Limits(RegistryTest):
             self.assertNotIn('hunter2', self.stderr)
         self.mock.faults[''] = 'silent'
         self.assertIn('no response within 100 ms', self.schema('check', self.file(record()), '--timeout', '0.1', status=3))
-        for password in 'hunter2', 'hunter2/x':
+        for password in 'hunter2', 'hunter2/x', 'hunter2,x,y':
             self.command[-1] = 'http://alice:%s@127.0.0.1:1' % password
-            self.assertIn('the schema registry at 127.0.0.1:1: ', self.schema('describe', status=3))
+            self.assertIn('the schema registry at http://127.0.0.1:1: ', self.schema('describe', status=3))
         del self.command[-2:]
         self.assertIn('--schema-registry', self.schema('describe', status=2))
+
+    def test_a_comma_in_a_password_does_not_split_the_url(self):
+        self.command[-1] = self.url.replace('http://', 'https://alice:hunter2,x@')
+        self.rows('list', '--timeout', '0.3', status=3)
+        self.assertNotIn('GET /subjects', self.mock.requests)
+        self.command[-1] = self.command[-1].replace('https', 'http')
+        self.assertNotIn('hunter2', self.schema('set-compatibility', 'FULL'))
+        journal = ''.join(path.read_text() for path in pathlib.Path(self.home).rglob('*.jsonl'))
+        self.assertEqual((self.url in journal, 'hunter2' in journal), (True, False))
+
+    def test_a_copied_command_has_no_password(self):
+        self.create()
+        with Console(self.servers.bootstrap, '--schema-registry', self.url.replace('//', '//alice:hunter2@'), columns=250) as console:
+            console.expect(b'overview')
+            console.press(b'3')
+            console.expect(self.topic.encode())
+            console.press(b'/%s\rtPother\r' % self.topic.encode())
+            console.expect(b'alice:[hidden]@')
+            self.assertEqual(console.quit(), 0)
+
+    def test_an_error_stays_in_its_view(self):
+        self.add(record())
+        self.mock.faults['GET .*/versions$'] = 500, b''
+        self.assertEqual(['HTTP 500' in screen for screen in self.screens('I', 'Enter', 'Esc')], [False, True, False])
+
+    def test_a_diff_of_a_large_schema_is_minimal(self):
+        self.add(*(record(**{'f%d' % i: 'int' for i in range(3000) if i != absent}) for absent in (5, 2900)))
+        self.assertEqual(sum(None in row.values() for row in self.rows('diff', self.subject)), 10)
+
+    def test_control_characters_are_escaped(self):
+        self.mock.add(self.subject, {'schema': '// \x1b[2J\n' + MONEY, 'schemaType': 'PROTOBUF'})
+        self.assertEqual(self.schema('show'), '// \\x1b[2J\n' + MONEY)
 
     def test_a_change_is_sent_once(self):
         self.command[-1] = 'http://127.0.0.1:1,%s,%s/' % (self.url, self.url)
@@ -204,7 +244,7 @@ class Limits(RegistryTest):
 
     def test_a_diff_leads_to_the_new_version(self):
         rng = random.Random(1)
-        texts = [[rng.choice('abcd') for _ in range(size)] for size in (1, 9, 30, 30, 2, 2500, 2600)]
+        texts = [[rng.choice('abcd') for _ in range(size)] for size in (1, 9, 30, 30, 2, 2500, 2600, 300, 280, 1)]
         for lines in texts:
             self.mock.add(self.subject, {'schema': '\n'.join(lines), 'schemaType': 'PROTOBUF'})
         for version in range(1, len(texts)):
@@ -230,11 +270,12 @@ class Limits(RegistryTest):
             console.press(b'I')
             console.expect(b's0001')
             times = []
-            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 15:
+            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 7 + ((b'/S777', b'10 of'),) + ((b'7', b'7'), (b'\x7f', b's7779')) * 8:
                 while console.read(0.01):
                     pass
                 console.press(key)
                 times.append(console.expect(shown))
+            console.press(b'\r')
             self.assertEqual(console.quit(), 0)
         times.sort()
         print('10,000 subjects, from key press to repaint: median %.1f ms, slowest %.1f ms' % (times[15] * 1e3, times[-1] * 1e3))
@@ -243,4 +284,4 @@ class Limits(RegistryTest):
 
 
 if __name__ == '__main__':
-    unittest.main(argv=[sys.argv[0], 'Apicurio'] if REAL_URL else None)
+    unittest.main(argv=[sys.argv[0], sys.argv[1][2:].title()] if REAL_URL else None)

@@ -227,6 +227,7 @@ struct action_plan {
     const struct action_plan *previewed; /* Valid only while action_ops.plan runs; see there. */
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
+    bool expects_refusal; /* It is sent only for the server's reasons, so a dry run fails. */
     bool is_drift;        /* The cluster differs from a declared state, which a dry run reports. */
     /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
     const char *irreversible;

@@ -1,7 +1,5 @@
 #include "console/actions/engine/action_rest.h"
 
-#include "common/base/config.h"
-
 enum { REST_CHANGE_TIMEOUT_MS = 30000 };
 
 struct rest_query_call {
@@ -26,11 +24,8 @@ static struct rest_client *open_service(const struct action *a, int64_t timeout_
         return ERR_FAIL(text, NULL, "%s is not configured; set %s", o.service, setting);
     }
     bool is_allowed = entry == NULL;
-    FOR_EACH_ITEM(url, settings_list(o.settings, setting)) {
-        const char *host = strstr(*url, "://") != NULL ? strstr(*url, "://") + 3 : *url;
-        const char *rest = strrchr(host, '@') != NULL ? strrchr(host, '@') + 1 : host;
-        const char *plain = arena_printf(arena, "%.*s%.*s", (int)(host - *url), *url,
-                                         (int)strlen(rest) - ends_with(rest, "/"), rest);
+    const char *plain = NULL;
+    for (size_t i = 0; (plain = rest_client_address(client, i, arena)) != NULL; i++) {
         *server = *server == NULL ? plain : arena_printf(arena, "%s %s", *server, plain);
         is_allowed = is_allowed || command_list_contains(entry->server, plain);
     }

@@ -34,7 +34,9 @@ static enum err parse_subject(struct action_spec *spec, const char *word, struct
 {
     ((struct schema_change *)spec->data)->subject = arena_strdup(&spec->arena, word);
     /* The path without a subject is that of the global level. */
-    return word[0] == '\0' ? ERR_FAIL(text, ERR_INVALID, "the subject is empty") : ERR_NONE;
+    err_set(text, "the subject is empty or contains a control character");
+    return *word == '\0' || ARRAY_ANY(c, word, strlen(word), (uint8_t)*c < ' ') ? ERR_INVALID
+                                                                                : ERR_NONE;
 }
 
 static enum err parse_schema(struct action_spec *spec, struct err_text *text)
@@ -140,6 +142,7 @@ static bool plan_register(struct action_plan *plan, const struct action_spec *sp
     text_sanitize(registry_format_verdict(c, TEXT_BUFFER), plan->notice);
     plan->already_applied = c->own.version != MODEL_NONE && c->own.version == c->latest;
     plan->possible = c->own.version == MODEL_NONE && (c->is_compatible || c->reasons.number == 0);
+    plan->expects_refusal = !c->is_compatible;
     plan->needs_verification = true;
     action_resource_begin(plan, 1);
     if (plan->possible) {

@@ -1,5 +1,6 @@
 #include "console/ui/views/command_target.h"
 
+#include "console/cluster/registry_api.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
 #include "console/model/connect.h"
@@ -31,6 +32,12 @@ bool command_target_parse(struct command_target *out, const struct command *c,
         return parse_security_filter(out, c, words, count, text);
     }
     to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
+    if (to->id == VIEW_SCHEMA_CHECK) {
+        to->words = words + 1;
+        to->word_count = count - 1;
+        json_auto_t *schema = registry_parse_schema(to->words, to->word_count, text);
+        return schema != NULL;
+    }
     to->has_base = to->id == VIEW_SCHEMA_DIFF && count > 1;
     for (int i = 1; to->subject != NULL && i < count; i++) {
         int64_t *version = to->has_base && i == 1 ? &to->base_version : &to->version;

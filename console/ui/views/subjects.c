@@ -1,10 +1,9 @@
-/* The views of a schema registry: subjects, versions, one version's text, and a comparison. */
-#include "common/base/utf8.h"
+/* The views of a schema registry: subjects, versions, one version's text, a diff and a check. */
 #include "console/cluster/registry_api.h"
 #include "console/model/json_strings.h"
 #include "console/ui/views/view.h"
 
-enum { MAX_LINES = 50000, MAX_DIFF_CELLS = 4 << 20, CONTEXT_LINES = 3, LINE_CELLS = 76 };
+enum { MAX_LINES = 50000, MAX_EDITS = 2000, CONTEXT_LINES = 3, LINE_CELLS = 76 };
 
 static void read_details(struct view *v, struct registry_version *item)
 {
@@ -71,8 +70,7 @@ static void add_line(struct view *v, const char *prefix, const char *text, const
 {
     const char *whole = arena_printf(&v->arena, "%s%s", prefix, text);
     do {
-        int size = (int)utf8_prefix_size(text, strnlen(text, TEXT_MAX), TEXT_MAX - 1);
-        size = (int)text_line(TEXT_FORMAT("%.*s", size, text), LINE_CELLS);
+        int size = (int)text_line(text, LINE_CELLS);
         const char *part = arena_printf(&v->arena, "%s%.*s", prefix, size, text);
         table_add(&v->table, (struct row){{part, (int64_t)v->table.row_count}, item, whole});
         item = whole = NULL;
@@ -80,13 +78,14 @@ static void add_line(struct view *v, const char *prefix, const char *text, const
     } while (*text != '\0');
 }
 
-/* Returns the escaped lines of the indented schema, and then of its references if it is compared.
- */
+/* Returns the escaped lines of the indented schema and, for a diff, of its references. */
 static struct field_value split_lines(struct view *v, const struct registry_version *version)
 {
     struct field_value lines = {0};
     LOCAL_BYTES(text);
-    record_format_full(message_text_bytes(version->schema), INT32_MAX, RECORD_FORMAT_AUTO, &text);
+    record_format_full(
+        message_text_bytes(version->schema), INT32_MAX,
+        str_equal(version->type, "PROTOBUF") ? RECORD_FORMAT_TEXT : RECORD_FORMAT_AUTO, &text);
     FOR_EACH(e, version->references.entries,
              (v->id == VIEW_SCHEMA_DIFF ? version->references.number : 0)) {
         bytes_printf(&text, "\nreference %s", TEXT_SAFE(e->text));
@@ -117,35 +116,32 @@ static void load_text(struct view *v)
                      TEXT_NUMBER(item.version), TEXT_NUMBER(item.id), item.type);
 }
 
-/* Aligns the lines by their longest common subsequence, and returns the length of `out`. If the
- * part between the common start and end exceeds MAX_DIFF_CELLS, the result is correct but not
- * minimal. */
+/* Aligns the lines, and returns the length of `out`. Beyond MAX_EDITS, the result is correct but
+ * not minimal. Source: Myers, "An O(ND) Difference Algorithm and Its Variations", run from the end.
+ */
 static int64_t align_lines(struct field_value a, struct field_value b,
                            struct registry_diff_line *out)
 {
-#define IS_SAME(i, k)                                                                              \
-    ((i) < a.number && (k) < b.number && str_equal(a.entries[i].text, b.entries[k].text))
-#define COMMON(i, k) common[((i)-start) * (b_end - start + 1) + (k)-start]
-    int64_t start = 0, a_end = a.number, b_end = b.number, count = 0;
-    while (IS_SAME(start, start)) {
-        start++;
-    }
-    while (a_end > start && b_end > start && IS_SAME(a_end - 1, b_end - 1)) {
-        a_end--, b_end--;
-    }
-    size_t cells = (size_t)((a_end - start + 1) * (b_end - start + 1));
-    AUTO_FREE uint16_t *common = cells <= MAX_DIFF_CELLS ? mem_array(cells, sizeof *common) : NULL;
-    for (int64_t i = a_end - 1; common != NULL && i >= start; i--) {
-        for (int64_t k = b_end - 1; k >= start; k--) {
-            COMMON(i, k) = (uint16_t)(IS_SAME(i, k) ? COMMON(i + 1, k + 1) + 1
-                                                    : MAX(COMMON(i + 1, k), COMMON(i, k + 1)));
+#define IS_SAME(i, k) str_equal(a.entries[i].text, b.entries[k].text)
+/* The greatest x for which d edits turn the last x lines of `a` into the last x - k of `b`. */
+#define REACH(d, k) (imaxabs(k) <= (d) ? reach[(d) * ((d) + 1) + (k)] : -1)
+    AUTO_FREE int32_t *reach = mem_array((size_t)(MAX_EDITS + 1) * (MAX_EDITS + 1), sizeof *reach);
+    int64_t n = a.number, m = b.number, d = -1, count = 0;
+    while (REACH(d, n - m) < n && ++d <= MAX_EDITS) {
+        for (int64_t k = -d; k <= d; k += 2) {
+            int32_t x = MAX(REACH(d - 1, k - 1) + 1, REACH(d - 1, k + 1));
+            while (x < n && x - k < m && IS_SAME(n - x - 1, m - x + k - 1)) {
+                x++;
+            }
+            reach[d * (d + 1) + k] = x;
         }
     }
-    for (int64_t i = 0, k = 0; i < a.number || k < b.number;) {
-        bool is_kept = (i < a_end) == (k < b_end) && IS_SAME(i, k);
-        bool is_removed = !is_kept && i < a_end &&
-                          (k == b_end || (common != NULL ? COMMON(i + 1, k) >= COMMON(i, k + 1)
-                                                         : a_end - i >= b_end - k));
+    for (int64_t i = 0, k = 0; i < n || k < m;) {
+        int64_t x = n - i, y = m - k;
+        bool is_kept = x > 0 && y > 0 && IS_SAME(i, k);
+        bool is_removed = !is_kept && x > 0 &&
+                          (y == 0 || (d > MAX_EDITS ? x >= y : REACH(d - 1, x - y - 1) >= x - 1));
+        d -= !is_kept && d <= MAX_EDITS;
         out[count].text = is_removed ? a.entries[i].text : b.entries[k].text;
         out[count].old_line = is_kept || is_removed ? ++i : MODEL_NONE;
         out[count++].new_line = is_removed ? MODEL_NONE : ++k;
@@ -191,13 +187,31 @@ static void load_diff(struct view *v)
                                     to.type, v->table.row_count == 0 ? ": no difference" : "");
 }
 
+/* Each refresh reads the file again. v->extra is the verdict, once it is complete. */
+static void load_check(struct view *v)
+{
+    struct registry_reader *r = v->registry;
+    json_auto_t *schema = registry_parse_schema(v->scope.words, v->scope.word_count, &r->error);
+    struct registry_check c = schema != NULL ? registry_check_schema(r, v->scope.subject, schema)
+                                             : (struct registry_check){0};
+    if (!r->is_pending && r->error.text[0] == '\0') {
+        v->extra = memcpy(mem_zalloc(sizeof c), &c, sizeof c);
+        add_line(v, "", TEXT_SAFE(registry_format_verdict(&c, TEXT_BUFFER)), v->extra);
+        FOR_EACH(reason, c.reasons.entries, c.reasons.number) {
+            LOCAL_BYTES(text);
+            bytes_printf(&text, "- ");
+            record_format_line(message_text_bytes(reason->text), INT32_MAX, RECORD_FORMAT_TEXT,
+                               &text);
+            add_line(v, "  ", (const char *)text.data, NULL);
+        }
+    }
+}
+
 static void add_head(const struct view *v, struct view_head *h)
 {
-    if (v->registry == NULL) {
-        view_head_text(h, STYLE_WARNING, "Recordings do not contain schemas.");
-        return;
-    }
-    view_head_text(h, STYLE_WARNING, v->registry->error.text);
+    view_head_text(h, STYLE_WARNING,
+                   v->registry != NULL ? v->registry->error.text
+                                       : "Recordings do not contain schemas.");
     view_head_text(h, STYLE_NORMAL, v->summary);
 }
 
@@ -238,3 +252,4 @@ const struct view_ops view_subject = {
 const struct view_ops view_schema_text = {REGISTRY_VIEW("text", text_columns, version, load_text),
                                           .opens = VIEW_SCHEMA_DIFF, .open = open_row};
 const struct view_ops view_schema_diff = {REGISTRY_VIEW("diff", diff_columns, diff, load_diff)};
+const struct view_ops view_schema_check = {REGISTRY_VIEW("check", text_columns, check, load_check)};

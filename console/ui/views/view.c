@@ -172,6 +172,11 @@ struct view *view_new(const struct view_target *to)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         *names[i] = arena_strdup_or_null(&v->scope_arena, *names[i]);
     }
+    const char **words = arena_array(&v->scope_arena, (size_t)s->word_count + 1, sizeof *words);
+    for (int i = 0; i < s->word_count; i++) {
+        words[i] = arena_strdup(&v->scope_arena, s->words[i]);
+    }
+    s->words = words;
     s->message = v->message = to->message == NULL ? NULL : message_copy(to->message);
     if (to->records != NULL) {
         v->records = to->records;
@@ -243,7 +248,10 @@ void view_show(struct view *v, const struct model *m)
     v->model = m == NULL ? NULL : model_ref(m);
     v->table.stale =
         m != NULL && (m->unreachable_ms != 0 || model_quorum_is_lost(m)) && v->ops->parts != 0;
-    view_reload(v);
+    v->table.model = m;
+    if (v->registry == NULL || v->table.row_count == 0) { /* A snapshot has no schemas. */
+        view_reload(v);
+    }
     model_unref(before);
 }
 

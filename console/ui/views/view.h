@@ -48,6 +48,7 @@
     X(VIEW_SUBJECT, view_subject) /* The versions of one of them. */ \
     X(VIEW_SCHEMA_TEXT, view_schema_text) \
     X(VIEW_SCHEMA_DIFF, view_schema_diff) \
+    X(VIEW_SCHEMA_CHECK, view_schema_check) /* The verdict on a local file. */ \
     X(VIEW_CONTEXTS, view_contexts) /* The clusters defined in console.ini. */ \
     X(VIEW_EXPLAIN, view_explain) /* How the ACLs decide one request. */ \
     X(VIEW_TRANSACTION, view_transaction) /* The partitions of one transaction. */ \
@@ -101,6 +102,8 @@ struct view_target {
     int64_t version;      /* Of the subject; 0 is the latest. */
     int64_t base_version; /* With `has_base`, a diff starts here, and not one version earlier. */
     bool has_base;
+    const char *const *words; /* The arguments of schema check after the subject. */
+    int word_count;
 };
 
 /* A target that is not limited to one broker: the view, and any other members by name. */
