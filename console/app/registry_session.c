@@ -37,6 +37,7 @@ struct registry_session {
     bool needs_redraw;
     bool needs_load;         /* The view's last load() used a response that is missing or stale. */
     const struct view *view; /* The view of that load(). It may have been freed. */
+    uint64_t list_hash;      /* Of the last response with all subjects. */
     struct registry_reader loaded; /* The reader as that load() left it. */
 };
 
@@ -176,6 +177,12 @@ static void reload_from_cache(struct registry_session *s, struct view *v)
 {
     const struct table *t = &v->table;
     while (list_pop(&s->queue) != NULL) {
+    }
+    if (v->id == VIEW_SUBJECTS && t->sort_column <= 0) { /* Only new names need a slow load. */
+        const struct rest_response *list = get_cached(&s->reader, "/subjects", NULL);
+        uint64_t hash = list != NULL && list->error == ERR_NONE ? list->hash : 0;
+        s->needs_load = hash == 0 || hash != s->list_hash;
+        s->list_hash = hash;
     }
     if (s->needs_load || v->registry == NULL || v != s->view) {
         s->view = v;

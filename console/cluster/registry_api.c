@@ -78,8 +78,7 @@ int64_t registry_version_below(const json_t *versions, int64_t limit)
 static void append_references(struct registry_reader *r, const json_t *list,
                               struct field_value *out)
 {
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *one = json_array_get(list, i);
+    JSON_FOR_EACH(one, list) {
         const char *name = copy_member(r, one, "name", "");
         value_append(r->arena, out)->text =
             arena_printf(r->arena, "%s%s%s:%" PRId64, name, name[0] != '\0' ? "=" : "",
@@ -210,10 +209,9 @@ static void check_against(struct registry_reader *r, struct registry_check *c, i
     const json_t *verdict = read_json(r, path, schema, "is_compatible", false);
     const json_t *messages = json_object_get(verdict, "messages");
     c->is_compatible &= json_is_true(json_object_get(verdict, "is_compatible"));
-    for (size_t i = 0; i < json_array_size(messages) && c->reasons.number < REGISTRY_MAX_REASONS;
-         i++) {
-        const char *reason = json_text_decode(r->arena, json_array_get(messages, i));
-        if (reason != NULL &&
+    JSON_FOR_EACH(message, messages) {
+        const char *reason = json_text_decode(r->arena, message);
+        if (reason != NULL && c->reasons.number < REGISTRY_MAX_REASONS &&
             !ARRAY_ANY(e, c->reasons.entries, c->reasons.number, str_equal(e->text, reason))) {
             value_append(r->arena, &c->reasons)->text = reason;
         }
@@ -226,16 +224,14 @@ struct registry_check registry_check_schema(struct registry_reader *r, const cha
     const json_t *versions = registry_list_versions(r, subject, true);
     const json_t *wanted = json_object_get(schema, "references");
     /* For a new subject, no other request would notice a missing reference. */
-    for (size_t i = 0; i < json_array_size(wanted); i++) {
-        const json_t *to = json_array_get(wanted, i);
+    JSON_FOR_EACH(to, wanted) {
         registry_read_version(r, copy_member(r, to, "subject", ""), get_number(to, "version", 0),
                               false);
     }
     const json_t *found =
         read_json(r, SUBJECT_PATH(r, "/subjects/%s", subject), schema, "version", true);
     const json_t *stored = json_object_get(found, "references");
-    for (size_t i = 0; i < json_array_size(wanted); i++) {
-        const json_t *one = json_array_get(wanted, i);
+    JSON_FOR_EACH(one, wanted) {
         /* Apicurio finds a schema by its text alone. */
         int at = FIND_INDEX(k, json_array_size(stored),
                             json_equal(one, json_array_get(stored, (size_t)k)));

@@ -67,12 +67,10 @@ static void send_request(struct schema_registry *r, const struct document *docum
                          const char *query)
 {
     LOCAL_BYTES(path);
-    bytes_printf(&path, "%s", document->path);
-    if (document->optional_query != NULL) {
-        bytes_printf(&path, "?%s", document->optional_query);
-    }
+    const char *own = document->optional_query;
+    bytes_printf(&path, "%s%s%s", document->path, own != NULL ? "?" : "", own != NULL ? own : "");
     if (query != NULL) {
-        bytes_printf(&path, "%c%s", document->optional_query != NULL ? '&' : '?', query);
+        bytes_printf(&path, "%c%s", own != NULL ? '&' : '?', query);
     }
     r->in_flight = true;
     rest_client_send(r->client, &(struct rest_request){

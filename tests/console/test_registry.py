@@ -224,6 +224,15 @@ class Limits(RegistryTest):
         self.mock.faults['GET .*/versions$'] = 500, b''
         self.assertEqual(['HTTP 500' in screen for screen in self.screens('I', 'Enter', 'Esc')], [False, True, False])
 
+    def test_a_new_subject_appears(self):
+        self.add(record())
+        with Console(self.servers.bootstrap, '--schema-registry', self.url) as console:
+            console.expect(b'overview')
+            console.press(b'I')
+            console.expect(b'AVRO')
+            self.add(record(), subject='zebra')
+            console.expect(b'zebra')
+
     def test_a_diff_of_a_large_schema_is_minimal(self):
         self.add(*(record(**{'f%d' % i: 'int' for i in range(3000) if i != absent}) for absent in (5, 2900)))
         self.assertEqual(sum(None in row.values() for row in self.rows('diff', self.subject)), 10)

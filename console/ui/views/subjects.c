@@ -38,8 +38,7 @@ static void load_list(struct view *v)
                                          : registry_list_subjects(v->registry);
     struct row_id *ids = arena_array(&v->arena, json_array_size(list) + 1, sizeof *ids);
     size_t count = 0;
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *one = json_array_get(list, i);
+    JSON_FOR_EACH(one, list) {
         const char *name = subject != NULL ? subject : json_text_decode(&v->arena, one);
         ids[count] = (struct row_id){name, json_integer_value(one)};
         count += name != NULL && (v->scope.topic == NULL || is_subject_of(name, v->scope.topic));
