@@ -446,7 +446,7 @@ bool reachability_choose_leader(struct partition_change *change);
 void delegation_tokens_start(struct controller *controller);
 void delegation_tokens_stop(struct controller *controller);
 
-/* These start and stop the periodic preferred leader election. */
+/* Starts the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
 /* Adds a record that elects the preferred replica. Returns false if it leads already, or cannot. */
 bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,

@@ -98,7 +98,7 @@ struct pmap_key configs_key(enum image_resource type, const char *name, size_t s
                             struct bytes *scratch);
 
 #define NODE_OF(value_ptr, type) CONTAINER_OF((value_ptr), struct type, value)
-/* Frees a node that owns no other memory. */
+/* Frees a node that owns no other memory. As in every node, `value` must be its first member. */
 void plain_node_free(struct pmap_value *value);
 /* Iterates over the `pub` members of the nodes in a map. */
 #define ITERATOR_OF(map, from, type)                                                               \

@@ -695,7 +695,7 @@ static bool selects_quota(const struct security_entry *filter, const struct secu
         const char *wanted = filter->entity[i];
         const char *name = e->entity[i];
         bool same = wanted == NULL || name == NULL ? wanted == name : strcmp(wanted, name) == 0;
-        bool covers = wanted == NULL || (str_equal(name, "*"));
+        bool covers = wanted == NULL || str_equal(name, "*");
         if (!same && !(indirectly && covers)) {
             return false;
         }

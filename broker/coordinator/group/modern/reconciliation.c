@@ -1,4 +1,4 @@
-/* Moves a member from its current assignment to its target, so that no partition ever has two
+/* Moves a consumer from its current assignment to its target, so that no partition ever has two
  * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
  * assignment epoch, and receives each new partition once the previous owner has released it. */
 #include "broker/coordinator/group/modern/modern_group.h"
