@@ -83,6 +83,8 @@ run_fuzzers() {
 
 run_sim() {
     build release
+    build/release/tests/sim/sim --seed 61 --count 140
+    record_result $? "sim --seed 61 --count 140"
     echo "Simulating $SIM_SEEDS seeds from $SIM_FIRST"
     build/release/tests/sim/sim --seed "$SIM_FIRST" --count "$SIM_SEEDS" --phases
     record_result $? "sim --seed $SIM_FIRST --count $SIM_SEEDS"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs about 250 simulator seeds with the release build, which is much faster than a sanitizer build.
+# Runs about 120 simulator seeds with the release build, which is much faster than a sanitizer build.
+# tests/long.sh sim runs the following seeds, and thousands of new ones.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-seeds.XXXXXX") || exit 1
@@ -8,5 +9,5 @@ if ! { cmake --preset release -DBARNABAS_TESTS=ON && cmake --build --preset rele
     tail -n 20 "$LOG"
     exit 1
 fi
-printf '%s\n' '--seed 1 --count 100' '--seed 101 --count 100' '--quorum --seed 1 --count 50' '--twice --seed 1001 --count 8' |
+printf '%s\n' '--seed 1 --count 30' '--seed 31 --count 30' '--quorum --seed 1 --count 50' '--twice --seed 1001 --count 8' |
     xargs -P "$(nproc)" -L 1 build/release/tests/sim/sim
