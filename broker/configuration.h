@@ -16,3 +16,11 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
 /* Applies logger.level and logger.format. --verbose overrides the level. */
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);
+
+/* Reads the configuration again while the node runs (SIGHUP). */
+
+/* Applies the logger.* settings to `running` and to the logger, and logs the name of every other
+ * setting that differs from `running`. An invalid configuration changes nothing. Blocks while it
+ * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
+const char *reload_configuration(struct os *os, const struct options *options,
+                                 struct broker_settings *running, struct logger *logger);

@@ -6,7 +6,7 @@
 #include "broker/env/audit.h"
 #include "broker/log/write/batch_validator.h"
 #include "broker/monitoring.h"
-#include "broker/reload.h"
+#include "broker/configuration.h"
 #include "broker/service.h"
 #include "broker/os/log_output.h"
 #include "broker/config/config_loader.h"

@@ -1,4 +1,4 @@
-#include "broker/reload.h"
+#include "broker/configuration.h"
 
 /* Returns NULL if the setting has its default value implicitly. That differs from setting the
  * default explicitly, which takes precedence over synonyms and over unprefixed settings. */

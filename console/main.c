@@ -7,7 +7,6 @@
 
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
-#include "common/secrets/secrets.h"
 #include "console/app/commands.h"
 #include "console/app/interactive_main_loop.h"
 #include "console/app/print_view_once.h"

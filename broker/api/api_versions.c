@@ -6,7 +6,7 @@
  * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
 #include "broker/api/handlers.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/telemetry/subscription.h"
+#include "broker/telemetry/telemetry.h"
 
 /* Clients send telemetry requests for as long as they are advertised, even without a subscription.
  * Kafka advertises them only if it has a plug-in that receives the metrics. */

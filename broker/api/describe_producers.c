@@ -1,6 +1,5 @@
 /* DescribeProducers (KIP-664) returns the producer state of a local replica, leader or follower. */
 #include "broker/api/handlers.h"
-#include "broker/log/producers/producer_list.h"
 
 enum { PRODUCERS_PER_STEP = 128 };
 

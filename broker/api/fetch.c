@@ -15,7 +15,6 @@
 #include "broker/api/long_poll.h"
 #include "broker/api/throttling.h"
 #include "broker/log/read/batch_cache.h"
-#include "broker/log/read/range_check.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/read.h"

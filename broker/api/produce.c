@@ -17,7 +17,6 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/api/request_metrics.h"
-#include "broker/log/write/frame_summary.h"
 
 enum {
     RECHECK_MIN_MS = 10,

@@ -2,7 +2,7 @@
 
 #include "broker/api/fetch.h"
 #include "broker/metrics/quota_usage.h"
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/write/batch_validator.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, a response states a
  * throttle time of at most a second for this quota. A debt beyond CPU_DEBT_MAX_SECONDS is forgiven,

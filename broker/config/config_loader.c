@@ -7,7 +7,6 @@
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
 #include "common/providers/config_providers.h"
-#include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"
 
 #define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"

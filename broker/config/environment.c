@@ -7,7 +7,6 @@
 #include "broker/config/loader_internal.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
-#include "common/sasl/jaas_variables.h"
 
 #define SECRETS_DIR "/etc/kafka/secrets"
 

@@ -7,7 +7,7 @@
  * then closed. Reading stops meanwhile, so pipelined requests are never executed. An unexpected
  * request, a request after the session's end, or a missed deadline closes the connection at once.
  */
-#include "broker/connections/client_authentication.h"
+#include "broker/connections/client_connection.h"
 
 #include "broker/security/jwks_cache.h"
 #include "broker/security/sasl_server.h"

@@ -13,7 +13,6 @@
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
-#include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
 #include "broker/connections/client_connection.h"
 #include "broker/memory/budget.h"

@@ -1,7 +1,6 @@
 #include "broker/connections/connection_limits.h"
 
 #include "broker/connections/client_connection.h"
-#include "broker/connections/host_limits.h"
 #include "broker/memory/budget.h"
 
 enum {

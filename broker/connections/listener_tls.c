@@ -1,6 +1,5 @@
 #include "broker/connections/listener_tls.h"
 
-#include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
 #include "broker/connections/client_connection.h"
 

@@ -1,7 +1,7 @@
 #include "broker/connections/request_memory.h"
 
 #include "broker/memory/budget.h"
-#include "broker/connections/client_authentication.h"
+#include "broker/connections/client_connection.h"
 #include "common/wire/frame.h"
 
 enum {

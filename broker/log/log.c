@@ -1,6 +1,5 @@
 /* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
 #include "broker/log/log_internal.h"
-#include "broker/log/producers/producer_list.h"
 
 struct log_config log_config_default(void)
 {

@@ -2,7 +2,6 @@
  * without modifying any file. This allows the metadata to be checked before the quorum starts. */
 #include "broker/log/read/offline_reader.h"
 
-#include "broker/quorum/offline.h"
 #include "broker/quorum/snapshot.h"
 
 struct inspection {

@@ -9,9 +9,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/quorum/state_types.h"
-#include "common/base/assert.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

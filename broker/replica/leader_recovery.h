@@ -2,7 +2,6 @@
  * other replicas before it leads. leader_recovery.c decides, and log_position_query.c asks. */
 #pragma once
 
-#include "broker/replica/log_position.h"
 #include "broker/replica/replica_internal.h"
 
 enum peer_state {

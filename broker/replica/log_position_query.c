@@ -6,7 +6,6 @@
  * Failure modes: a failed request is repeated for as long as a recovery needs it. Apache Kafka
  * ignores the field and returns NOT_LEADER_OR_FOLLOWER, which counts as an empty log. A response is
  * ignored if the leader epoch or the leader's log has changed since the request. */
-#include "broker/log/lifecycle/load_progress.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/wire/kafka_error.h"

@@ -8,7 +8,6 @@
  * partition deleted while its log is opening is removed once the open finishes. A recreated
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
-#include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/wire/kafka_error.h"
 

@@ -1,6 +1,5 @@
 /* The server side of PLAIN (RFC 4616). The users are the options user_NAME="PASSWORD" of the
  * listener's JAAS entry. */
-#include "broker/security/sasl_plain.h"
 
 #include <openssl/crypto.h>
 

@@ -7,7 +7,6 @@
 
 #include "broker/metadata/security_entries.h"
 #include "broker/security/sasl_server_internal.h"
-#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 
 struct scram_state {

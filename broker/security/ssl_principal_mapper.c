@@ -1,4 +1,4 @@
-#include "broker/security/ssl_principal_mapper.h"
+#include "broker/security/principal.h"
 
 #include "common/regex/java_regex.h"
 

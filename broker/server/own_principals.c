@@ -5,10 +5,9 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
-#include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
 #include "broker/server/server_internal.h"
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 
 enum { OWN_PRINCIPALS_REFRESH_MS = 1000 }; /* Credentials can change at any time. */
 

@@ -10,7 +10,7 @@
 #include "broker/log/dir/log_dir.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
-#include "broker/quorum/offline.h"
+#include "broker/quorum/quorum.h"
 #include "common/wire/messages.h"
 
 /* The lost nodes may have used offsets, epochs and producer ids that no survivor has seen. Skipping

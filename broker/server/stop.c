@@ -1,6 +1,6 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
-#include "broker/connections/host_limits.h"
+#include "broker/connections/connection_limits.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/server/server_internal.h"

@@ -1,4 +1,4 @@
-#include "broker/telemetry/subscription.h"
+#include "broker/telemetry/telemetry.h"
 
 #include "common/base/crc32c.h"
 

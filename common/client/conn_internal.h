@@ -4,7 +4,6 @@
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/client/conn.h"
-#include "common/client/sasl.h"
 #include "common/wire/messages.h"
 
 enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN };

@@ -6,8 +6,8 @@
 #include <time.h>
 
 #include "common/base/uuid.h"
-#include "common/net/tls_private_key.h"
-#include "common/secrets/read_file.h"
+#include "common/net/tls_store.h"
+#include "common/secrets/secrets.h"
 
 #define ASSERTION "sasl.oauthbearer.assertion."
 

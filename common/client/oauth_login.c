@@ -14,7 +14,7 @@
 #include "common/client/sasl_client.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
 

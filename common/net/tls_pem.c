@@ -3,7 +3,6 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
-#include "common/net/tls_private_key.h"
 #include "common/net/tls_store.h"
 
 #define BEGIN   "-----BEGIN "

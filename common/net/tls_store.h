@@ -2,6 +2,7 @@
  * contents. The entries are those that Java's KeyStore classes and Kafka's PEM parser find. */
 #pragma once
 
+#include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include "common/base/prelude.h"
@@ -55,3 +56,9 @@ void tls_store_add_key(struct tls_store *store, EVP_PKEY *key, STACK_OF(X509) * 
 const char *tls_store_key_password(const struct tls_store *store);
 /* Makes RC2, RC4 and DES available for decryption. Returns false if they are not installed. */
 bool tls_store_enable_legacy_ciphers(void);
+
+/* Reads a private key for code that uses OpenSSL itself. Implemented in tls_pem.c. */
+
+/* Returns the first key in at most 16 MiB of PEM text, or NULL if there is none or the password is
+ * wrong. `password` may be NULL. Free the key with EVP_PKEY_free(). */
+EVP_PKEY *net_tls_read_private_key(const void *pem, size_t size, const char *password);

@@ -1,7 +1,6 @@
 #include "common/sasl/jaas.h"
 
 #include "common/jvm/jvm_options.h"
-#include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"
 
 #define SPACES " \t\n\v\f\r"

@@ -1,4 +1,4 @@
-#include "common/sasl/kerberos_login.h"
+#include "common/sasl/jaas.h"
 
 static const char *unless_empty(const char *value)
 {

@@ -1,6 +1,6 @@
 #include "common/sasl/secret_text.h"
 
-#include "common/sasl/jaas_variables.h"
+#include "common/sasl/jaas.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 

@@ -204,3 +204,17 @@ size_t batch_builder_size(const struct batch_builder *b);
 /* Appends the encoded batch to `out` and empties the builder, which must hold at least one record.
  * Returns ERR_TOO_LARGE, and keeps the records, if the batch would exceed 2 GiB. */
 enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text *text);
+
+/* Recognizes the message formats v0 and v1, which Kafka wrote before record batches (KIP-98).
+ * Barnabas cannot read them, but must not mistake them for an incomplete write. */
+
+#define LEGACY_MESSAGE_ERROR                                                                       \
+    "message format v0 or v1 is not supported. Return this node to Apache Kafka, and follow the "  \
+    "advice of barnabas cluster check-migration"
+
+/* Returns the size in bytes, which may exceed `size`, of the v0 or v1 message whose header starts
+ * at `data`. Returns 0 if there is no such header. */
+size_t legacy_message_size(const uint8_t *data, size_t size);
+
+/* Returns true if `data` starts with a complete v0 or v1 message that matches its CRC. */
+bool legacy_message_is_valid(const uint8_t *data, size_t size);

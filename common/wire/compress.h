@@ -51,3 +51,10 @@ enum err batch_decompress(enum batch_codec codec, const void *data, size_t size,
 /* Returns false if the compressed data uses an LZ4 or snappy framing option that Java consumers
  * cannot read. Source: Kafka's Lz4BlockInputStream, xerial's SnappyInputStream. */
 bool compression_is_portable(enum batch_codec codec, const uint8_t *data, size_t size);
+
+/* The snappy stream format of the xerial library, which Kafka's Java client uses. The header holds
+ * magic bytes and two int32 version numbers. Each compressed block after it is prefixed with its
+ * int32 size. All integers are big-endian. */
+
+#define XERIAL_HEADER "\x82SNAPPY\0\0\0\0\1\0\0\0\1"
+enum { XERIAL_MAGIC_BYTES = 8, XERIAL_HEADER_BYTES = 16 };

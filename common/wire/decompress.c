@@ -5,9 +5,8 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "common/wire/compress.h"
 #include "common/wire/wire.h"
-#include "common/wire/snappy_framing.h"
+#include "common/wire/compress.h"
 
 enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT = 27 };
 

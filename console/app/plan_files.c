@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
 
 static bool has_other_contents(const char *path, const char *contents)

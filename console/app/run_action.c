@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"

@@ -3,7 +3,7 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 #include "console/records/message.h"
 #include "console/records/protobuf/protoc.h"
 #include "console/records/protobuf_json.h"

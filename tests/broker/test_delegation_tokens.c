@@ -5,7 +5,6 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "common/client/sasl_client.h"
-#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -11,7 +11,7 @@
  * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
  *   unreadable batch, which may contain its key;
  * - the header of each producer's last batch, and of the last cleanable batch;
- * - a placeholder for each leader epoch's first batch (consumer_view.h);
+ * - a placeholder for each leader epoch's first batch (removal_state.h);
  * - a transaction marker until its delete horizon, which is set by the first pass that finds no
  *   batch of its transaction;
  * - expired tombstones and markers that another replica still needs (removal.h);

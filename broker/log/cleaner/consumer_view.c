@@ -1,4 +1,4 @@
-#include "broker/log/cleaner/consumer_view.h"
+#include "broker/log/cleaner/removal_state.h"
 
 #include "broker/log/format/batch_rewrite.h"
 

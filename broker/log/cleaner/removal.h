@@ -7,7 +7,7 @@
  * removed offset  The log may lack tombstones and markers, but only ones that are of no use to a
  *                 log with this clean offset. They are all below it.
  * held            An expired tombstone or marker is held while it is kept for another replica.
- *                 Consumers do not see it (consumer_view.h).
+ *                 Consumers do not see it (removal_state.h).
  *
  * Both offsets are exclusive. broker/replica/compaction.c exchanges them between the replicas. */
 #pragma once

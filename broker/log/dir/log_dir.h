@@ -1,12 +1,10 @@
 /* A log directory and the resources that its logs share. Private to the log module. */
 #pragma once
 
-#include "broker/log/repair/damage.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/dir/held_logs.h"
-#include "broker/log/log.h"
 #include "broker/log/files/segment.h"
-#include "broker/metrics/histogram.h"
+#include "broker/log/repair/damage.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
 
@@ -29,7 +27,7 @@ struct dir_entry {
     bool renaming;  /* the directory is being renamed and cannot be opened */
     bool moving_in; /* a move from another log directory has reserved the name */
     bool clean;     /* closed cleanly since it was last written */
-    uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
+    uint32_t commit_slot; /* 0 until the log has a commit point (fsync_batching.h) */
     /* The marker file of the closed log, which keeps its commit point until the last checkpoint. */
     uint32_t closed_marker;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
@@ -414,3 +412,10 @@ extern const struct sync_group_ops group_commit_ops;
 extern const struct sync_group_ops journal_commit_ops;
 extern const struct sync_group_ops partition_create_ops;
 extern const struct sync_group_ops epoch_checkpoint_ops;
+
+/* The file .barnabas-synced (FORMAT.md). log.h declares the functions for the event loop. */
+
+/* Returns the broker epoch in the marker's content, or -1 if it has none. */
+int64_t durability_marker_parse(const struct bytes *content);
+/* Removes the marker durably. A missing marker is not an error. Worker threads only. */
+enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text);

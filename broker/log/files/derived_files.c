@@ -5,7 +5,7 @@
  * segment and replaces the damaged files atomically.
  *
  * Failure modes: if the segment changes between the jobs, is damaged, or the disk is full, the
- * files stay as they are until the next request. Readers never rely on them (format/index_file.h).
+ * files stay as they are until the next request. Readers never rely on them (format/index_file.c).
  */
 #include "broker/log/files/derived_files.h"
 

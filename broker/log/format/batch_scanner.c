@@ -1,7 +1,5 @@
 /* Iterates over the record batches of a file. */
-#include "broker/log/format/batch_scanner.h"
-
-#include "common/wire/legacy_message.h"
+#include "broker/log/format/segment_checker.h"
 
 enum { CHUNK_BYTES = 64 << 10 };
 

@@ -1,5 +1,3 @@
-#include "broker/log/format/index_file.h"
-
 #include "broker/log/format/segment_file.h"
 
 enum {

@@ -1,5 +1,4 @@
 /* Rebuilds producer state from a snapshot and the batches after it. Worker threads only. */
-#include "broker/log/format/index_file.h"
 #include "broker/log/format/segment_file.h"
 
 struct replay {

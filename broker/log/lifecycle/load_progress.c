@@ -1,4 +1,3 @@
-#include "broker/log/lifecycle/load_progress.h"
 
 #include "broker/log/log_internal.h"
 

@@ -2,7 +2,6 @@
 #include "broker/log/files/derived_files.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/lifecycle/load.h"
-#include "broker/log/lifecycle/load_progress.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
  * keep the holes if there were one for every partition at once. */

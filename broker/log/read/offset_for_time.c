@@ -10,8 +10,6 @@
  * A search that passes a damaged range waits for its repair. It fails while the range's source is
  * unavailable, and ignores the range if no copy of it exists. */
 #include "broker/log/files/derived_files.h"
-#include "broker/log/format/index_file.h"
-#include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/repair/segment_reader.h"
 
 struct lookup_task {

@@ -1,5 +1,5 @@
 /* Checks the CRCs and offsets of batches that have already been located and validated once. */
-#include "broker/log/read/range_check.h"
+#include "broker/log/log.h"
 
 #include "broker/log/format/segment_file.h"
 

@@ -9,7 +9,6 @@
 #include "broker/log/scrub/scrubber.h"
 
 #include "broker/log/files/derived_files.h"
-#include "broker/log/scrub/scrub_position.h"
 #include "broker/log/scrub/segment_scrub.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* Appends batches to a log. A leader checks producer sequences and assigns offsets; a follower
  * keeps the leader's offsets. */
 
-#include "broker/log/write/frame_summary.h"
+#include "broker/log/write/batch_validator.h"
 #include "broker/log/repair/damage_list.h"
 #include "common/wire/kafka_error.h"
 

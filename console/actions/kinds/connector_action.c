@@ -6,7 +6,7 @@
 #include "console/actions/kinds/connector_action.h"
 
 #include "common/base/properties.h"
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 #include "console/cluster/config/connect_config.h"
 
 enum {

@@ -1,6 +1,6 @@
 #include "console/actions/kinds/reset_offsets.h"
 
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 
 enum { MAX_FIELDS = 4 };
 

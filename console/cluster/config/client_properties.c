@@ -9,7 +9,6 @@
 #include "common/sasl/secret_text.h"
 #include "common/secrets/secrets.h"
 #include "console/cluster/config/iam_login.h"
-#include "common/secrets/read_file.h"
 
 enum { MAX_ENTRIES = 10000 };
 

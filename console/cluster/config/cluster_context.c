@@ -3,7 +3,7 @@
 #include "common/base/ini.h"
 #include "common/client/cluster.h"
 #include "common/jvm/jvm_options.h"
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/connect_config.h"
 

@@ -4,8 +4,6 @@
 
 #include "common/client/sasl_client.h"
 #include "common/kerberos/kerberos.h"
-#include "common/net/socks.h"
-#include "common/sasl/jaas_variables.h"
 #include "common/sasl/mechanism.h"
 #include "console/cluster/config/client_config.h"
 #include "common/client/client_tls.h"

@@ -5,7 +5,7 @@
 #include "common/client/cluster.h"
 #include "common/net/net.h"
 #include "common/net/tls.h"
-#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 
 struct settings;
 struct connection_options;

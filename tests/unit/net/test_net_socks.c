@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/net/socks.h"
+#include "common/net/handshake_layer.h"
 #include "common/net/tls.h"
 
 struct proxy {
