@@ -107,7 +107,7 @@ void configuration_apply_logging(const struct broker_settings *settings,
 static void log_notes(const struct broker_settings *settings, const struct options *options,
                       const struct logger *logger)
 {
-    struct bytes names = {0};
+    LOCAL_BYTES(names);
     size_t count = broker_settings_list_ignored(settings, &names);
     if (count > 0) {
         logger_info(logger,
@@ -125,7 +125,6 @@ static void log_notes(const struct broker_settings *settings, const struct optio
     if (names.size > 0) {
         logger_info(logger, "settings: taken from the environment: %s", (const char *)names.data);
     }
-    bytes_free(&names);
     memory_plan_warn(settings, logger);
     if (options->config != NULL && config_file_is_properties(options->config) &&
         (settings->roles & BROKER_ROLE_BROKER) &&

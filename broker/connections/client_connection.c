@@ -311,8 +311,7 @@ static void drop_connection(void *ctx UNUSED, struct request *request, const cha
 static struct request *request_new(struct conn *conn, struct buf *frame)
 {
     /* Unlike calloc, malloc uses the thread's cache and takes no lock. */
-    struct request *request = mem_alloc(sizeof *request);
-    *request = (struct request){.api = conn->server->api};
+    struct request *request = MEM_NEW(struct request, .api = conn->server->api);
     request->context = (struct request_context){.listener = conn->listener->kind,
                                                 .listener_name = conn->listener->name,
                                                 .peer = conn->peer,
@@ -575,12 +574,8 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
         env_close(listener->server->env, id, false);
         return NULL;
     }
-    struct conn *conn = mem_zalloc(sizeof *conn);
-    conn->server = listener->server;
-    conn->listener = listener;
-    conn->id = id;
-    conn->peer = *peer;
-    conn->heartbeat_broker_id = -1;
+    struct conn *conn = MEM_NEW(struct conn, .server = listener->server, .listener = listener,
+                                .id = id, .peer = *peer, .heartbeat_broker_id = -1);
     list_init(&conn->requests);
     list_init(&conn->share_sessions);
     conn->start_deferred.run = on_start_deferred;

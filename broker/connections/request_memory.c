@@ -401,9 +401,8 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
     struct conn_memory *state = &conn->memory;
     ASSERT(!request_memory_is_waiting(conn));
     free_oldest_retained(conn->server->request_memory);
-    struct held_frame *held = mem_alloc(sizeof *held);
-    *held = (struct held_frame){
-        .frame = buf_ref(frame), .charge = state->charge, .overdrawn = end_receiving(conn)};
+    struct held_frame *held = MEM_NEW(struct held_frame, .frame = buf_ref(frame),
+                                      .charge = state->charge, .overdrawn = end_receiving(conn));
     state->charge = (struct memory_charge){0};
     list_push(&state->frames, &held->node);
     state->frame_count++;

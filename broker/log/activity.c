@@ -82,11 +82,9 @@ static void on_close_post(struct env_post *post)
 struct log_activity *log_activity_new(struct log *log)
 {
     struct dir_active_logs *active = &log->dir->active;
-    struct log_activity *activity = mem_zalloc(sizeof *activity);
-    activity->log = log;
-    activity->commit.unsynced_since_ms = -1;
-    activity->journal.first_offset = INT64_MAX;
-    activity->journal.next_first_offset = INT64_MAX;
+    struct log_activity *activity =
+        MEM_NEW(struct log_activity, .log = log, .commit.unsynced_since_ms = -1,
+                .journal.first_offset = INT64_MAX, .journal.next_first_offset = INT64_MAX);
     list_init(&activity->journal.node);
     list_init(&activity->tasks);
     arbiter_init(&activity->arbiter);

@@ -7,13 +7,12 @@ enum { LEADER_CHANGE_VERSION = 0 };
 void quorum_batch_add_control(struct batch_builder *batch, int64_t timestamp_ms,
                               enum control_type type, struct wire_out *value)
 {
-    struct wire_out key = {0};
+    LOCAL_WIRE_OUT(key);
     wire_put_i16(&key, 0);
     wire_put_i16(&key, (int16_t)type);
     batch_builder_add(batch, timestamp_ms,
                       (struct wire_bytes){key.bytes.data, (int32_t)key.bytes.size},
                       (struct wire_bytes){value->bytes.data, (int32_t)value->bytes.size}, NULL, 0);
-    wire_out_free(&key);
     wire_out_free(value);
 }
 
@@ -30,11 +29,9 @@ void quorum_batch_add_leader_change(struct batch_builder *batch, int64_t timesta
     wire_put_i16(&value, LEADER_CHANGE_VERSION);
     wire_put_i32(&value, quorum->config.node_id);
     wire_put_uvarint(&value, (uint64_t)quorum->voter_count + 1);
-    FOR_EACH_VOTER(quorum, i) {
-        put_voter(&value, quorum->peers[i].voter.id);
-    }
     uint64_t granted = 0;
     FOR_EACH_VOTER(quorum, i) {
+        put_voter(&value, quorum->peers[i].voter.id);
         granted += quorum->peers[i].ballot == BALLOT_GRANTED;
     }
     ASSERT(2 * granted > (uint64_t)quorum->voter_count);

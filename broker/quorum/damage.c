@@ -101,8 +101,7 @@ static bool find_gap(const struct quorum *quorum, struct quorum_gap *gap)
         return false;
     }
     int64_t start = log_start(quorum->log);
-    *gap = (struct quorum_gap){damage->first_offset > start ? damage->first_offset : start,
-                               damage->next_offset, false};
+    *gap = (struct quorum_gap){MAX(damage->first_offset, start), damage->next_offset, false};
     /* A leader's cache holds all the undelivered records from its first batch on. */
     const struct list *cache = &quorum->listener.cache;
     int64_t first = damage->first_offset > offset ? damage->first_offset : offset;

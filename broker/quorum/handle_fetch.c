@@ -295,14 +295,6 @@ static bool report_divergence(struct quorum_pending *pending)
     return true;
 }
 
-static uint32_t clamp_bytes(int32_t requested)
-{
-    if (requested < 1) {
-        return 1;
-    }
-    return requested < QUORUM_FETCH_BYTES ? (uint32_t)requested : (uint32_t)QUORUM_FETCH_BYTES;
-}
-
 /* An observer starts no election and gets no BeginQuorumEpoch. If one request has raised its epoch
  * above the quorum's, it could never fetch again, so the leader makes way for a higher epoch. */
 static void adopt_observer_epoch(struct quorum *quorum, int32_t replica_id,
@@ -335,9 +327,8 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     pending->fetch_offset = requested->fetch_offset;
     pending->last_fetched_epoch = requested->last_fetched_epoch;
     pending->known_high_watermark = requested->high_watermark;
-    pending->max_bytes = clamp_bytes(request->max_bytes);
-    pending->deadline_ms =
-        env_now_ms(quorum->env) + (request->max_wait_ms < 0 ? 0 : request->max_wait_ms);
+    pending->max_bytes = (uint32_t)MIN(MAX(request->max_bytes, 1), QUORUM_FETCH_BYTES);
+    pending->deadline_ms = env_now_ms(quorum->env) + MAX(request->max_wait_ms, 0);
     int16_t error = validate_fetch(pending, requested);
     if (error != KAFKA_NONE || asks_for_snapshot(pending, requested) ||
         needs_snapshot(quorum, requested, partition_of(pending)) || report_divergence(pending)) {

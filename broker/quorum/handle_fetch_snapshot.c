@@ -125,8 +125,7 @@ static void begin_read(struct quorum_pending *pending, const struct quorum_snaps
     static const struct quorum_task_ops ops = {serve_run, serve_finished, serve_release};
     struct read_job *job = quorum_task_new(pending->quorum, sizeof *job, &ops);
     int64_t size = snapshot->size_bytes - at;
-    int64_t limit = max_bytes < 1 ? 1 : max_bytes;
-    limit = limit < QUORUM_FETCH_BYTES ? limit : QUORUM_FETCH_BYTES;
+    int64_t limit = MIN(MAX(max_bytes, 1), QUORUM_FETCH_BYTES);
     ASSERT(size > 0);
     snapshot_path(pending->quorum, snapshot->id, false, &job->path);
     job->pending = pending;

@@ -275,8 +275,7 @@ void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, con
                           "the new voter has not caught up with the metadata log");
         return;
     }
-    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
-    *set = *quorum_voters(quorum);
+    AUTO_FREE struct quorum_voter_set *set = mem_dup(quorum_voters(quorum), sizeof *set);
     bool added = quorum_set_add(set, &change->voter);
     ASSERT(added);
     if (append_voter_set(quorum, set) && change->ack_on_append) {
@@ -337,8 +336,7 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
     begin_change(quorum, pending, request->voter_id);
     env_info(quorum->env, "quorum: node %" PRId32 " is being removed from the voter set",
              request->voter_id);
-    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
-    *set = *quorum_voters(quorum);
+    AUTO_FREE struct quorum_voter_set *set = mem_dup(quorum_voters(quorum), sizeof *set);
     quorum_set_remove(set, request->voter_id);
     (void)append_voter_set(quorum, set);
 }

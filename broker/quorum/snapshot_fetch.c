@@ -34,9 +34,8 @@ static enum err validate_and_publish(struct chunk_job *chunk, struct env_fs *fs,
     struct quorum_snapshot found = chunk->snapshot;
     ERR_CHAIN(e, snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text));
     if (e == ERR_NONE && found.size_bytes != chunk->snapshot.size_bytes) {
-        err_set(text, "%s has %" PRId64 " bytes, expected %" PRId64, chunk->part.path,
-                found.size_bytes, chunk->snapshot.size_bytes);
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "%s has %" PRId64 " bytes, expected %" PRId64,
+                     chunk->part.path, found.size_bytes, chunk->snapshot.size_bytes);
     }
     chunk->snapshot.timestamp_ms = found.timestamp_ms;
     return e == ERR_NONE

@@ -37,11 +37,10 @@ static enum err check_free_space(struct write_job *job, struct env_fs *fs)
     struct err_text *text = &job->task.text;
     enum err e = env_fs_space(fs, job->dir.path, &free_bytes, &total, text);
     if (e == ERR_NONE && free_bytes < log_reserved_bytes(total)) {
-        err_set(text,
-                "not enough disk space for a snapshot: %lld free bytes are reserved for the "
-                "metadata log",
-                (long long)log_reserved_bytes(total));
-        e = ERR_NO_SPACE;
+        e = ERR_FAIL(text, ERR_NO_SPACE,
+                     "not enough disk space for a snapshot: %lld free bytes are reserved for the "
+                     "metadata log",
+                     (long long)log_reserved_bytes(total));
     }
     return e;
 }

@@ -1,6 +1,5 @@
 /* Leader appends, and the list of appends that wait for their acknowledgement. */
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 static bool reject_append(struct replica_append *append, int16_t error, const char *message)
 {

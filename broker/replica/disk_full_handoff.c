@@ -9,7 +9,6 @@
  * skipped. If no follower has space, leadership stays and the search repeats with backoff. The same
  * happens with an Apache Kafka controller, which rejects an ISR without the leader. */
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 enum {
     /* The wait before leadership is handed off, which gives retention a chance to free disk

@@ -17,7 +17,6 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/wire/kafka_error.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */

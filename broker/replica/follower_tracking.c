@@ -12,7 +12,6 @@
  * Replica.updateFetchStateOrThrow). */
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/wire/kafka_error.h"
 
 static const int64_t long_ago_ms = INT64_MIN / 2;
 

@@ -9,7 +9,6 @@
  * Failure modes: if the query fails or is not authorized, replica.lag.time.max.ms applies. A new
  * leader has to detect the full disk again. */
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 enum { CHECK_INTERVAL_MS = 1000, STALLED_MS = 1000 };
 

@@ -15,7 +15,6 @@
  * because the partition epoch prevents a change from being applied twice. */
 #include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
 /* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the

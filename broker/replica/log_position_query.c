@@ -8,7 +8,6 @@
  * ignored if the leader epoch or the leader's log has changed since the request. */
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/wire/kafka_error.h"
 
 enum { QUERY_VERSION = 4 /* the first version with tagged fields */ };
 enum { QUERY_TIMEOUT_MS = 5000, QUERY_INTERVAL_MS = 50 };

@@ -8,7 +8,6 @@
 
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
-#include "common/wire/kafka_error.h"
 
 /* The state of a lookup in a tiered replica. */
 struct remote_lookup {

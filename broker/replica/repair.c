@@ -17,7 +17,6 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
-#include "common/wire/kafka_error.h"
 
 enum {
     DEBUGGING_CONSUMER_ID = -2,

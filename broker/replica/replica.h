@@ -126,9 +126,6 @@ void replica_prioritize(struct replica *replica);
  * until replicas_continue_update removes the partition. */
 struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
-/* Calls `each` for every replica, sorted by topic name and partition. */
-void replicas_each(struct replica_manager *manager,
-                   void (*each)(void *ctx, struct replica *replica), void *ctx);
 
 /* The log directory of one replica (KIP-858). `directory` is DIRECTORY_LOST if the replica is
  * unreadable. */
@@ -182,9 +179,6 @@ struct log *replica_log(const struct replica *replica);
 struct tiered_partition *replica_tiered(const struct replica *replica);
 /* Returns the replica's log directory, or NULL if none is assigned. */
 struct log_dir *replica_dir(const struct replica *replica);
-/* Returns how often the replica was recreated empty because it was unreadable. Each time, it loses
- * its records and its high watermark. */
-int32_t replica_recreate_count(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
 int32_t replica_leader_id(const struct replica *replica);
 int64_t replica_high_watermark(const struct replica *replica);

@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
+#include "common/wire/kafka_error.h"
 
 /* Detects broken replication links between this broker and the others (peer_contact.c). Private to
  * the replica module. */

@@ -9,7 +9,6 @@
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
 #include "broker/replica/leader_recovery.h"
-#include "common/wire/kafka_error.h"
 
 /* The default and maximum interval of the maintenance timer. The timer applies retention, rolls old
  * segments, and retries logs that could not be opened for lack of disk space or file
@@ -476,11 +475,8 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
                                      const struct replicas_config *config)
 {
     ASSERT(dir_count > 0 && config->topic_settings != NULL);
-    struct replica_manager *manager = mem_zalloc(sizeof *manager);
-    manager->env = env;
-    manager->dirs = dirs;
-    manager->dir_count = dir_count;
-    manager->config = *config;
+    struct replica_manager *manager = MEM_NEW(struct replica_manager, .env = env, .dirs = dirs,
+                                              .dir_count = dir_count, .config = *config);
     replication_set_defaults(&manager->config.replication);
     throttle_load_rates(manager);
     change_table_init(&manager->changes);
@@ -511,24 +507,6 @@ void replicas_send(struct replica_manager *manager, struct rpc_call *call)
 {
     call->timeout_ms = manager->config.replication.socket_timeout_ms;
     rpc_send(manager->config.rpc, call);
-}
-
-DEFINE_ORDER(compare_by_name, struct replica *, strcmp((*a)->topic, (*b)->topic),
-             (*a)->key.partition - (*b)->key.partition)
-
-void replicas_each(struct replica_manager *manager,
-                   void (*each)(void *ctx, struct replica *replica), void *ctx)
-{
-    size_t count = manager->count;
-    AUTO_FREE struct replica **sorted = mem_array(count, sizeof(struct replica *));
-    size_t n = 0;
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        sorted[n++] = replica;
-    }
-    qsort(sorted, n, sizeof(struct replica *), compare_by_name);
-    for (size_t i = 0; i < n; i++) {
-        each(ctx, sorted[i]);
-    }
 }
 
 bool replicas_logs_opened(const struct replica_manager *manager)

@@ -6,7 +6,6 @@
  * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
 #include "broker/replica/leader_recovery.h"
-#include "common/wire/kafka_error.h"
 
 bool replica_durable(const struct replica *replica)
 {
@@ -311,11 +310,6 @@ struct log *replica_log(const struct replica *replica)
 struct log_dir *replica_dir(const struct replica *replica)
 {
     return replica->dir;
-}
-
-int32_t replica_recreate_count(const struct replica *replica)
-{
-    return replica->recreate_count;
 }
 
 int32_t replica_leader_epoch(const struct replica *replica)

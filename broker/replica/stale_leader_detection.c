@@ -14,7 +14,6 @@
  * The server also closes the connection of a rejected client, so that the client refreshes its
  * metadata from another broker. */
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };
 /* If the broker notices the expiry of its controller session more than LATE_MS late, it assumes

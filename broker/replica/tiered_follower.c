@@ -12,7 +12,6 @@
  * - Kafka's followers ask for the earliest offset that is pending upload, which is undefined once
  *   everything is uploaded. The last tiered offset also works for an idle partition. */
 #include "broker/replica/follower.h"
-#include "common/wire/kafka_error.h"
 
 enum { EPOCH_QUERY_VERSION = 4 };
 

@@ -120,8 +120,7 @@ static void record_failure(struct jwks_cache *cache)
     int64_t backoff_ms = cache->backoff_ms == 0
                              ? config->backoff_ms
                              : env_deadline_ms(cache->backoff_ms, cache->backoff_ms);
-    backoff_ms = backoff_ms < config->backoff_max_ms ? backoff_ms : config->backoff_max_ms;
-    cache->backoff_ms = backoff_ms > MIN_DELAY_MS ? backoff_ms : MIN_DELAY_MS;
+    cache->backoff_ms = MAX(MIN(backoff_ms, config->backoff_max_ms), MIN_DELAY_MS);
     if (logger_limit_is_first(&cache->error_limit, env_now_ms(cache->env), ERROR_INTERVAL_MS)) {
         env_error(cache->env,
                   "listener %s: cannot load the OAuth signing keys from "
@@ -146,12 +145,10 @@ static void on_loaded(struct env_job *job)
         record_failure(cache);
     }
     int64_t delay_ms = cache->backoff_ms > 0 ? cache->backoff_ms : cache->config.refresh_ms;
-    cache->due_ms =
-        env_deadline_ms(env_now_ms(cache->env), delay_ms > MIN_DELAY_MS ? delay_ms : MIN_DELAY_MS);
+    cache->due_ms = env_deadline_ms(env_now_ms(cache->env), MAX(delay_ms, MIN_DELAY_MS));
     schedule_load(cache);
-    while (!list_empty(&cache->awaiting_current)) {
-        env_post(cache->env,
-                 CONTAINER_OF(list_pop(&cache->awaiting_current), struct env_post, node));
+    LIST_DRAIN(post, &cache->awaiting_current, struct env_post, node) {
+        env_post(cache->env, post);
     }
 }
 
@@ -162,14 +159,10 @@ struct jwks_cache *jwks_cache_new(struct env *env, const struct broker_settings 
     if (config.jwks_url == NULL) {
         return NULL;
     }
-    struct jwks_cache *cache = mem_alloc(sizeof *cache);
-    *cache = (struct jwks_cache){.env = env,
-                                 .settings = settings,
-                                 .listener = listener,
-                                 .config = config,
-                                 .default_truststore = tls_settings_default_truststore(settings),
-                                 .timer.fire = start_load,
-                                 .job = {.run = load_keys, .done = on_loaded}};
+    struct jwks_cache *cache =
+        MEM_NEW(struct jwks_cache, .env = env, .settings = settings, .listener = listener,
+                .config = config, .default_truststore = tls_settings_default_truststore(settings),
+                .timer.fire = start_load, .job = {.run = load_keys, .done = on_loaded});
     list_init(&cache->awaiting_next);
     list_init(&cache->awaiting_current);
     start_load(&cache->timer);

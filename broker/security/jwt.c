@@ -91,22 +91,18 @@ static json_t *copy_public_key(const json_t *key)
 
 struct jwks *jwks_parse(const void *json, size_t size, struct err_text *why)
 {
-    json_t *document = json_loadb(json, size, JSON_REJECT_DUPLICATES, NULL);
+    json_auto_t *document = json_loadb(json, size, JSON_REJECT_DUPLICATES, NULL);
     const json_t *list = json_object_get(document, "keys");
-    struct jwks *set = NULL;
-    if (json_is_array(list)) {
-        set = mem_alloc(sizeof *set);
-        set->keys = json_array();
-        for (size_t i = 0; i < json_array_size(list); i++) {
-            json_t *key = copy_public_key(json_array_get(list, i));
-            if (key != NULL) {
-                json_array_append_new(set->keys, key);
-            }
-        }
-    } else {
-        err_set(why, "the document is not a JSON object with a \"keys\" array");
+    if (!json_is_array(list)) {
+        return ERR_FAIL(why, NULL, "the document is not a JSON object with a \"keys\" array");
     }
-    json_decref(document);
+    struct jwks *set = MEM_NEW(struct jwks, .keys = json_array());
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *key = copy_public_key(json_array_get(list, i));
+        if (key != NULL) {
+            json_array_append_new(set->keys, key);
+        }
+    }
     return set;
 }
 
@@ -218,11 +214,9 @@ static bool verify(const json_t *jws, json_t *key)
     if (has_text(key, "kty", "OKP")) {
         return verify_edwards(jws, key);
     }
-    json_t *copy = json_copy(key);
+    json_auto_t *copy = json_copy(key);
     json_object_del(copy, "alg"); /* libjose would require it to match. */
-    bool verified = jose_jws_ver(NULL, jws, NULL, copy, false);
-    json_decref(copy);
-    return verified;
+    return jose_jws_ver(NULL, jws, NULL, copy, false);
 }
 
 static enum err check_signature(const json_t *jws, const char *id,
@@ -264,10 +258,8 @@ static bool has_audience(const json_t *claims, struct setting_list expected)
     for (size_t i = 0; i < count; i++) {
         const char *name =
             json_string_value(json_is_array(claim) ? json_array_get(claim, i) : claim);
-        for (size_t k = 0; name != NULL && k < expected.count; k++) {
-            if (strcmp(name, expected.items[k]) == 0) {
-                return true;
-            }
+        if (ARRAY_ANY(audience, expected.items, expected.count, str_equal(name, *audience))) {
+            return true;
         }
     }
     return false;
@@ -318,29 +310,20 @@ static enum err check_claims(const json_t *claims, const struct oauth_config *co
 enum err jwt_validate(const char *token, const struct jwks *keys, const struct oauth_config *config,
                       int64_t wall_ms, struct jwt_identity *out, struct err_text *why)
 {
-    json_t *jws = split_token(token);
-    json_t *header = decode_part(jws, "protected");
+    json_auto_t *jws = split_token(token);
+    json_auto_t *header = decode_part(jws, "protected");
     const struct algorithm *algorithm = check_header(header, why);
-    enum err error = ERR_ACCESS;
-    if (algorithm != NULL) {
-        error = check_signature(jws, text_of(header, "kid"), algorithm, keys, why);
+    if (algorithm == NULL) {
+        return ERR_ACCESS;
     }
-    if (error == ERR_NONE) {
-        json_t *claims = decode_part(jws, "payload");
-        error = check_claims(claims, config, wall_ms, out, why);
-        json_decref(claims);
-    }
-    json_decref(header);
-    json_decref(jws);
-    return error;
+    RETURN_IF_ERROR(check_signature(jws, text_of(header, "kid"), algorithm, keys, why));
+    json_auto_t *claims = decode_part(jws, "payload");
+    return check_claims(claims, config, wall_ms, out, why);
 }
 
 char *jwt_unverified_claim(const char *token, const char *name)
 {
-    json_t *jws = split_token(token);
-    json_t *claims = decode_part(jws, "payload");
-    char *value = mem_strdup(text_of(claims, name));
-    json_decref(claims);
-    json_decref(jws);
-    return value;
+    json_auto_t *jws = split_token(token);
+    json_auto_t *claims = decode_part(jws, "payload");
+    return mem_strdup(text_of(claims, name));
 }

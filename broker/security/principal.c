@@ -55,14 +55,12 @@ struct wire_bytes principal_serialize(const struct principal *principal, struct 
         .type = {principal->text, (int32_t)(principal->name - principal->text - 1)},
         .name = wire_str(principal->name),
         .token_authenticated = principal->is_from_token};
-    struct wire_out out = {0};
+    LOCAL_WIRE_OUT(out);
     wire_put_i16(&out, 0);
     enum err error = wire_encode(&wire_default_principal_data, 0, &data, &out);
     ASSERT(error == ERR_NONE);
-    struct wire_bytes bytes = {arena_dup(arena, out.bytes.data, out.bytes.size),
+    return (struct wire_bytes){arena_dup(arena, out.bytes.data, out.bytes.size),
                                (int32_t)out.bytes.size};
-    wire_out_free(&out);
-    return bytes;
 }
 
 struct principal *principal_deserialize(struct wire_bytes bytes)

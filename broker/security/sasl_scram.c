@@ -25,8 +25,7 @@ struct scram_state {
 static char *take_field(char **rest, const char *prefix)
 {
     char *field = strsep(rest, ",");
-    return field != NULL && strncmp(field, prefix, strlen(prefix)) == 0 ? field + strlen(prefix)
-                                                                        : NULL;
+    return field != NULL && starts_with(field, prefix) ? field + strlen(prefix) : NULL;
 }
 
 static bool find_user(struct sasl_exchange *exchange, const struct sasl_context *context,

@@ -66,10 +66,7 @@ enum sasl_outcome sasl_exchange_step(struct sasl_exchange *exchange,
     if (exchange->state == NULL && ops->state_bytes > 0) {
         exchange->state = mem_zalloc(ops->state_bytes);
     }
-    AUTO_FREE char *copy = mem_zalloc(message.size + 1);
-    if (message.size > 0) {
-        memcpy(copy, message.data, message.size);
-    }
+    AUTO_FREE char *copy = str_from_bytes((const char *)message.data, message.size);
     enum sasl_outcome outcome = ops->step(exchange, context, copy, message.size);
     explicit_bzero(copy, message.size);
     return outcome;

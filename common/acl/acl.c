@@ -113,8 +113,7 @@ static bool pattern_matches(const struct acl *filter, const struct acl *acl)
     if (acl->pattern_type == ACL_LITERAL) {
         return same_name || strcmp(acl->resource_name, "*") == 0;
     }
-    return same_name ||
-           strncmp(filter->resource_name, acl->resource_name, strlen(acl->resource_name)) == 0;
+    return same_name || starts_with(filter->resource_name, acl->resource_name);
 }
 
 bool acl_filter_matches(const struct acl *filter, const struct acl *acl)

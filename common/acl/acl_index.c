@@ -61,9 +61,7 @@ static void *find(const struct sorted *array, struct wire_str key)
 static void insert(struct sorted *array, struct wire_str key, void *value)
 {
     size_t at = upper_bound(array, key);
-    array->slots = mem_grow(array->slots, array->count, &array->capacity, sizeof *array->slots);
-    memmove(&array->slots[at + 1], &array->slots[at], (array->count++ - at) * sizeof *array->slots);
-    array->slots[at] = (struct slot){key, value};
+    *MEM_INSERT(array->slots, array->count, array->capacity, at) = (struct slot){key, value};
 }
 
 static void erase(struct sorted *array, size_t at)

@@ -12,10 +12,7 @@ enum { ARENA_BLOCK_BYTES = 4096 - 64, ARENA_LARGE_BLOCK_BYTES = (1 << 20) - 64 }
 
 static size_t block_bytes(const struct arena *a)
 {
-    size_t share = a->used_bytes / 8;
-    return share < ARENA_BLOCK_BYTES         ? ARENA_BLOCK_BYTES
-           : share > ARENA_LARGE_BLOCK_BYTES ? ARENA_LARGE_BLOCK_BYTES
-                                             : share;
+    return MIN(MAX(a->used_bytes / 8, ARENA_BLOCK_BYTES), ARENA_LARGE_BLOCK_BYTES);
 }
 
 struct arena_block {

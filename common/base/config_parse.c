@@ -21,12 +21,10 @@ static bool is_integer_type(enum setting_type type)
 static void integer_bounds(const struct setting_def *def, int64_t *min, int64_t *max)
 {
     ASSERT(is_integer_type(def->type));
-    *min = def->type == SETTING_INT     ? INT32_MIN
-           : def->type == SETTING_SHORT ? INT16_MIN
-                                        : INT64_MIN;
     *max = def->type == SETTING_INT     ? INT32_MAX
            : def->type == SETTING_SHORT ? INT16_MAX
                                         : INT64_MAX;
+    *min = -*max - 1;
     if (def->min != 0 || def->max != 0) {
         *min = def->min > *min ? def->min : *min;
         *max = def->max < *max ? def->max : *max;

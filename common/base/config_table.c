@@ -71,13 +71,10 @@ void settings_table_scope(struct settings_table *table, const char *prefix)
 static const struct setting_def *find_by_pattern(const struct settings_table *table,
                                                  const char *name)
 {
-    for (size_t i = 0; i < table->count; i++) {
-        const char *pattern = table->rows[i]->name;
-        if (strchr(pattern, '*') != NULL && fnmatch(pattern, name, 0) == 0) {
-            return table->rows[i];
-        }
-    }
-    return NULL;
+    const struct setting_def **found =
+        ARRAY_FIND(row, table->rows, table->count,
+                   strchr((*row)->name, '*') != NULL && fnmatch((*row)->name, name, 0) == 0);
+    return found != NULL ? *found : NULL;
 }
 
 const struct setting_def *settings_table_resolve(const struct settings_table *table,

@@ -118,8 +118,7 @@ static char *next_line(char *to, int capacity, void *ctx)
         to[0] = '\0';
         return r->error == ERR_NONE ? to : NULL;
     }
-    int size =
-        r->content_end - r->content < capacity ? (int)(r->content_end - r->content) : capacity;
+    int size = (int)MIN(r->content_end - r->content, capacity);
     /* The inih of Debian 13 takes a full buffer for a line that is too long, and skips what
      * follows. */
     snprintf(to, (size_t)capacity - 1, "%s%.*s", r->indented ? " " : "", size, r->content);

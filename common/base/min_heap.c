@@ -26,11 +26,7 @@ static void sift_up(struct heap *h, size_t i, struct heap_node *n)
 
 static void sift_down(struct heap *h, size_t i, struct heap_node *n)
 {
-    for (;;) {
-        size_t child = 2 * i + 1;
-        if (child >= h->count) {
-            break;
-        }
+    for (size_t child = 2 * i + 1; child < h->count; child = 2 * i + 1) {
         if (child + 1 < h->count && before(h->nodes[child + 1], h->nodes[child])) {
             child++;
         }

@@ -70,10 +70,7 @@ bool uuid_parse(const char *text, struct uuid *out)
         held += 6;
         if (held >= 8) {
             held -= 8;
-            if (n < 16) {
-                out->bytes[n] = (uint8_t)(bits >> held);
-            }
-            n++;
+            out->bytes[n++] = (uint8_t)(bits >> held);
         }
     }
     return n == 16;

@@ -38,11 +38,6 @@ static const char *split_host(char *s, const char **host, char *rest, size_t res
     return rest;
 }
 
-static enum err invalid_address(const char *problem, struct err_text *text)
-{
-    return ERR_FAIL(text, ERR_INVALID, "%s", problem);
-}
-
 enum err client_address_parse(const char *s, struct client_address *out, struct err_text *text)
 {
     char copy[CLIENT_HOST_BYTES + 16];
@@ -52,22 +47,22 @@ enum err client_address_parse(const char *s, struct client_address *out, struct 
     const char *scheme_end = strstr(s, "://");
     s = scheme_end != NULL ? scheme_end + 3 : s;
     if (*s == '\0') {
-        return invalid_address("the address is empty; expected HOST:PORT", text);
+        return ERR_FAIL(text, ERR_INVALID, "the address is empty; expected HOST:PORT");
     }
     if (strlen(s) >= CLIENT_HOST_BYTES) {
-        return invalid_address("the address is too long", text);
+        return ERR_FAIL(text, ERR_INVALID, "the address is too long");
     }
     memcpy(copy, s, strlen(s) + 1);
     const char *suffix = split_host(copy, &host, rest, sizeof rest);
     if (suffix == NULL) {
-        return invalid_address("expected HOST:PORT, with an IPv6 address in brackets", text);
+        return ERR_FAIL(text, ERR_INVALID, "expected HOST:PORT, with an IPv6 address in brackets");
     }
     if (*host == '\0') {
-        return invalid_address("there is no host before the port", text);
+        return ERR_FAIL(text, ERR_INVALID, "there is no host before the port");
     }
     out->port = 0;
     if (*suffix != '\0' && (*suffix != ':' || !parse_port(suffix + 1, &out->port))) {
-        return invalid_address("the port must be a number from 1 to 65535", text);
+        return ERR_FAIL(text, ERR_INVALID, "the port must be a number from 1 to 65535");
     }
     memcpy(out->host, host, strlen(host) + 1);
     return ERR_NONE;

@@ -38,9 +38,8 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
     if (host.size <= 0 || port <= 0 || port > UINT16_MAX || id < 0) {
         return; /* ignore a broker with an invalid ID, host or port */
     }
-    char *name = dup_str(host);
+    AUTO_FREE char *name = dup_str(host);
     struct cluster_link *link = link_get(c, name, (uint16_t)port);
-    mem_free(name);
     int at = discovery_find_broker(c, id);
     if (at >= 0) {
         c->node_links[at]->known = false;
@@ -180,9 +179,7 @@ struct coordinator *discovery_get_coordinator(struct cluster *c, const char *gro
 
 void discovery_free(struct cluster *c)
 {
-    struct coordinator *co, *next;
-    HASH_ITER(hh, c->coordinators, co, next)
-    {
+    HASH_FOREACH(co, c->coordinators) {
         HASH_DEL(c->coordinators, co);
         mem_free(co->group);
         mem_free(co);
@@ -193,9 +190,7 @@ void discovery_free(struct cluster *c)
 void discovery_on_disconnect(struct cluster_link *link)
 {
     struct cluster *c = link->cluster;
-    struct coordinator *co, *next;
-    HASH_ITER(hh, c->coordinators, co, next)
-    {
+    HASH_FOREACH(co, c->coordinators) {
         int at = discovery_find_broker(c, co->broker_id);
         if (at >= 0 && c->node_links[at] == link) {
             co->broker_id = -1;

@@ -37,9 +37,8 @@ enum err client_tls_open(tls_config_lookup lookup, const void *ctx, struct net_t
 {
     LOCAL_ARENA(arena);
     struct tls_config config;
-    enum err e = read_config(lookup, ctx, &arena, &config, text);
-    e = e != ERR_NONE ? e : net_tls_open(&config, read_store, &config, out, text);
-    return e;
+    RETURN_IF_ERROR(read_config(lookup, ctx, &arena, &config, text));
+    return net_tls_open(&config, read_store, &config, out, text);
 }
 
 static void set_blob(CURL *request, CURLoption option, const struct bytes *pem)
@@ -57,9 +56,8 @@ enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *reque
     LOCAL_BYTES(trusted);
     struct bytes identity = {0};
     enum err e = read_config(lookup, ctx, &arena, &config, text);
-    bool has_truststore = config.truststore.path != NULL || config.truststore.pem != NULL;
-    if (e == ERR_NONE &&
-        (has_truststore || config.keystore.path != NULL || config.keystore.pem != NULL)) {
+    bool has_truststore = tls_config_has_store(&config.truststore);
+    if (e == ERR_NONE && (has_truststore || tls_config_has_store(&config.keystore))) {
         e = net_tls_open(&config, read_store, &config, &tls, text);
     }
     if (tls != NULL) {

@@ -23,10 +23,8 @@ enum err cluster_new(const char *bootstrap, const struct cluster_options *option
 {
     ASSERT(options->connect_ms > 0 && options->backoff_ms > 0);
     ASSERT(options->backoff_limit_ms >= options->backoff_ms);
-    struct cluster *c = mem_zalloc(sizeof *c);
-    c->transport = transport;
-    c->transport_ctx = transport_ctx;
-    c->options = *options;
+    struct cluster *c = MEM_NEW(struct cluster, .transport = transport,
+                                .transport_ctx = transport_ctx, .options = *options);
     c->client_id = options->client_id != NULL ? mem_strdup(options->client_id) : NULL;
     c->options.client_id = c->client_id;
     c->controller_id = -1;
@@ -86,12 +84,11 @@ void pending_new(struct cluster *c, struct cluster_target target,
     struct pending_request *pending =
         MEM_NEW(struct pending_request, .cluster = c, .request = *request, .kind = target.kind,
                 .broker_id = target.broker_id, .deadline_ms = now_ms + request->timeout_ms,
-                .lookups_seen = c->lookups);
+                .lookups_seen = c->lookups, .created_ms = now_ms);
     if (target.kind == CLUSTER_COORDINATOR) {
         ASSERT(target.group != NULL);
         pending->coordinator = discovery_get_coordinator(c, target.group);
     }
-    pending->created_ms = now_ms;
     list_push(&c->waiting, &pending->node);
     heap_push(&c->due, &pending->due, pending->deadline_ms);
     c->dirty = true;
@@ -300,10 +297,7 @@ bool cluster_unreachable(const struct cluster *c, struct err_text *text)
 
 bool cluster_auth_failed(const struct cluster *c)
 {
-    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
-        if ((link->bootstrap || link->known) && !link->auth_failed) {
-            return false;
-        }
-    }
-    return c->unreachable;
+    return c->unreachable &&
+           LIST_FIND(link, &c->links, const struct cluster_link, node,
+                     (link->bootstrap || link->known) && !link->auth_failed) == NULL;
 }

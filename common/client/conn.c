@@ -74,10 +74,9 @@ void client_conn_free(struct client_conn *c)
     if (c == NULL) {
         return;
     }
-    struct list *node;
     list_splice(&c->calls, &c->held_calls);
-    while ((node = list_pop(&c->calls)) != NULL || (node = list_pop(&c->acks_zero_calls)) != NULL) {
-        struct call *call = CONTAINER_OF(node, struct call, node);
+    list_splice(&c->calls, &c->acks_zero_calls);
+    LIST_DRAIN(call, &c->calls, struct call, node) {
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
         }
@@ -235,9 +234,8 @@ void client_conn_send_held(struct client_conn *c)
 static void reauthenticate(struct client_conn *c, int64_t now_ms)
 {
     int64_t start_ms = now_ms;
-    LIST_FOREACH(node, &c->calls) {
-        int64_t due_ms = CONTAINER_OF(node, struct call, node)->due.key;
-        start_ms = due_ms > start_ms ? due_ms : start_ms;
+    LIST_FOREACH_ENTRY(call, &c->calls, struct call, node) {
+        start_ms = MAX(start_ms, call->due.key);
     }
     c->handshake_deadline_ms = start_ms + c->handshake_timeout_ms;
     client_handshake_authenticate(c, now_ms);
@@ -247,18 +245,13 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
                           int64_t deadline_ms, int64_t now_ms)
 {
     call->correlation_id = c->correlation_id;
-    struct wire_out out = {0};
-    enum err e = encode(c, call, body, &out);
-    if (e != ERR_NONE) {
-        wire_out_free(&out);
-        return e;
-    }
+    LOCAL_WIRE_OUT(out);
+    RETURN_IF_ERROR(encode(c, call, body, &out));
     /* Correlation IDs wrap to 0 instead of becoming negative, as in Kafka. */
     c->correlation_id = c->correlation_id == INT32_MAX ? 0 : c->correlation_id + 1;
     call->sent_ms = now_ms;
     call->is_acks_zero = is_acks_zero(call->api->key, body);
     call->frame = buf_copy(out.bytes.data, out.bytes.size);
-    wire_out_free(&out);
     heap_push(&c->due, &call->due, deadline_ms);
     c->outstanding++;
     if (c->sasl != NULL && !call->is_handshake) {
@@ -279,10 +272,8 @@ enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16
         return ERR_FAIL(text, ERR_UNSUPPORTED, "%s: %s: not supported by this broker", c->peer,
                         api->name);
     }
-    int16_t client_min = wire_message_min(api->request);
-    int16_t client_max = wire_api_advertised_max(api);
-    client_min = min > client_min ? min : client_min;
-    client_max = max < client_max ? max : client_max;
+    int16_t client_min = MAX(min, wire_message_min(api->request));
+    int16_t client_max = MIN(max, wire_api_advertised_max(api));
     int16_t low = broker_min > client_min ? broker_min : client_min;
     int16_t high = broker_max < client_max ? broker_max : client_max;
     if (low > high) {
@@ -309,9 +300,8 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     if (c->sasl == NULL && now_ms >= c->session_end_ms) {
         reauthenticate(c, now_ms);
     }
-    struct call *call = MEM_NEW(struct call, .request = *request);
-    call->api = wire_api_of(request->api_key);
-    call->version = version;
+    struct call *call = MEM_NEW(struct call, .request = *request,
+                                .api = wire_api_of(request->api_key), .version = version);
     const void *body =
         request->build_body != NULL ? request->build_body(request->ctx, version) : request->body;
     enum err e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
@@ -429,8 +419,7 @@ static int64_t silence_deadline(const struct client_conn *c)
     if (heap_node_linked(&oldest->due)) {
         return INT64_MAX;
     }
-    int64_t since_ms = c->last_receive_ms > oldest->sent_ms ? c->last_receive_ms : oldest->sent_ms;
-    return since_ms + CLIENT_SILENCE_TIMEOUT_MS;
+    return MAX(c->last_receive_ms, oldest->sent_ms) + CLIENT_SILENCE_TIMEOUT_MS;
 }
 
 enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text *text)
@@ -467,8 +456,7 @@ int64_t client_conn_next_deadline(const struct client_conn *c)
         return INT64_MIN;
     }
     const struct heap_node *first = heap_first(&c->due);
-    int64_t due_ms = silence_deadline(c);
-    due_ms = c->sasl_poll_ms < due_ms ? c->sasl_poll_ms : due_ms;
+    int64_t due_ms = MIN(c->sasl_poll_ms, silence_deadline(c));
     return first != NULL && first->key < due_ms ? first->key : due_ms;
 }
 

@@ -61,10 +61,10 @@ static int16_t fallback_version(struct wire_in in, int16_t tried)
     struct api_versions_response r;
     int16_t version = 0;
     if (wire_decode(&wire_api_versions_response, 0, &in, &r, &arena) == ERR_NONE) {
-        for (int32_t i = 0; i < r.api_keys.count; i++) {
-            int16_t max = r.api_keys.items[i].max_version;
-            if (r.api_keys.items[i].api_key == WIRE_API_VERSIONS && max > 0 && max < tried) {
-                version = max;
+        FOR_EACH_ITEM(key, r.api_keys) {
+            if (key->api_key == WIRE_API_VERSIONS && key->max_version > 0 &&
+                key->max_version < tried) {
+                version = key->max_version;
             }
         }
     }

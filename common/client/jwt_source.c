@@ -28,7 +28,7 @@ char *jwt_copy_token(const char *text)
     size_t size =
         strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
     bool valid = size > 0 && text[size + strspn(text + size, " \r\n")] == '\0';
-    return valid ? memcpy(mem_zalloc(size + 1), text, size) : NULL;
+    return valid ? str_from_bytes(text, size) : NULL;
 }
 
 void jwt_source_free(struct jwt_source *source)
@@ -103,9 +103,8 @@ struct jwt_source *jwt_source_of_assertion(const struct oauth_settings *s, struc
     if (file != NULL) {
         return jwt_source_of_file(file);
     }
-    struct jwt_source *source = mem_zalloc(sizeof *source);
-    *source = (struct jwt_source){
-        .header = json_object(),
+    struct jwt_source *source = MEM_NEW(
+        struct jwt_source, .header = json_object(),
         .claims = json_pack(
             "{s:s*,s:s*,s:s*}", "aud",
             OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.claim.aud"), "iss",
@@ -114,7 +113,7 @@ struct jwt_source *jwt_source_of_assertion(const struct oauth_settings *s, struc
         .lifetime_s =
             OAUTH_SETTING(settings_int, s, "sasl.oauthbearer.assertion.claim.exp.seconds"),
         .leeway_s = OAUTH_SETTING(settings_int, s, "sasl.oauthbearer.assertion.claim.nbf.seconds"),
-        .has_id = OAUTH_SETTING(settings_bool, s, "sasl.oauthbearer.assertion.claim.jti.include")};
+        .has_id = OAUTH_SETTING(settings_bool, s, "sasl.oauthbearer.assertion.claim.jti.include"));
     err_set(text, "the " ASSERTION "claim.* settings must be UTF-8 text");
     bool is_valid = source->claims != NULL &&
                     (template == NULL || read_template(source, template, text)) &&

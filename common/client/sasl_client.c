@@ -87,13 +87,12 @@ enum err client_credentials_new(const struct client_credentials_options *o,
         err_set(text, "%s requires a non-empty user name and password", o->mechanism);
         return ERR_INVALID;
     }
-    struct client_credentials *l = MEM_NEW(struct client_credentials, .mechanism = mechanism);
+    struct client_credentials *l =
+        MEM_NEW(struct client_credentials, .mechanism = mechanism, .is_token = o->is_token,
+                .random = o->random, .random_ctx = o->random_ctx);
     l->user = mem_strdup(or_empty(o->user));
     l->password = mem_strdup(or_empty(o->password));
     l->kerberos = kerberos_login_copy(&o->kerberos, &l->arena);
-    l->is_token = o->is_token;
-    l->random = o->random;
-    l->random_ctx = o->random_ctx;
     *out = l;
     return ERR_NONE;
 }

@@ -70,12 +70,6 @@ static const struct {
     {KRB5KRB_AP_ERR_TKT_EXPIRED, "the client needs a new ticket; " FIX_TICKETS},
 };
 
-static const char *remedy_of(krb5_error_code code)
-{
-    int at = FIND_INDEX(i, ARRAY_LENGTH(remedies), remedies[i].code == code);
-    return at >= 0 ? remedies[at].remedy : NULL;
-}
-
 /* Sets `why` to "Kerberos, as PRINCIPAL with CREDENTIALS: CAUSE; REMEDY". */
 static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major, OM_uint32 minor,
                                struct err_text *why)
@@ -89,7 +83,8 @@ static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major
     gss_display_status(&unused, has_detail ? minor : major,
                        has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID, &more, &cause);
     krb5_error_code code = (krb5_error_code)minor;
-    const char *remedy = remedy_of(code);
+    int row = FIND_INDEX(i, ARRAY_LENGTH(remedies), remedies[i].code == code);
+    const char *remedy = row >= 0 ? remedies[row].remedy : NULL;
     session->has_expired_tickets =
         code == KRB5KRB_AP_ERR_TKT_EXPIRED || major == GSS_S_CREDENTIALS_EXPIRED;
     if (remedy == NULL && !login->uses_keytab &&

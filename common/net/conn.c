@@ -46,23 +46,17 @@ static int awaited_bytes(const struct net_conn *c)
         return 1;
     }
     size_t missing = c->framer.frame_size - frame->size;
-    return missing < NET_LOW_WATER_MIN_BYTES ? 1
-           : missing < NET_ROUND_IN_BYTES    ? (int)missing
-                                             : NET_ROUND_IN_BYTES;
+    return missing < NET_LOW_WATER_MIN_BYTES ? 1 : (int)MIN(missing, NET_ROUND_IN_BYTES);
 }
 
 struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
                               const struct net_conn_events *events, void *ctx)
 {
     ASSERT(max_frame_bytes > 0 && events->frame != NULL && events->closed != NULL);
-    struct net_conn *c = mem_zalloc(sizeof *c);
-    c->net = net;
-    c->events = events;
-    c->ctx = ctx;
-    c->state = NET_CONNECT_QUEUED;
-    c->deadline.fire = on_deadline;
-    c->low_water_bytes = 1;
-    c->low_water_deadline.fire = on_low_water_deadline;
+    struct net_conn *c =
+        MEM_NEW(struct net_conn, .net = net, .events = events, .ctx = ctx,
+                .state = NET_CONNECT_QUEUED, .deadline.fire = on_deadline, .low_water_bytes = 1,
+                .low_water_deadline.fire = on_low_water_deadline);
     framer_init(&c->framer, max_frame_bytes);
     list_init(&c->ready);
     list_push(&net->conns, &c->node);
@@ -142,18 +136,14 @@ static void on_deadline(struct net_deadline *deadline)
     struct net_conn *c = CONTAINER_OF(deadline, struct net_conn, deadline);
     if (c->state == NET_RESOLVING) {
         net_connector_try_host(c);
-        return;
-    }
-    if (c->state == NET_CONNECTING) {
+    } else if (c->state == NET_CONNECTING) {
         net_connector_try_next(c);
-        return;
-    }
-    if (c->state == NET_HANDSHAKING) {
+    } else if (c->state == NET_HANDSHAKING) {
         net_layers_on_timeout(c);
-        return;
+    } else {
+        ASSERT(c->closed_by_owner);
+        net_conn_destroy(c);
     }
-    ASSERT(c->closed_by_owner);
-    net_conn_destroy(c);
 }
 
 void net_close(struct net_conn *c, bool flush_first)

@@ -208,8 +208,7 @@ static ssize_t stage_output(const struct net_conn *c, uint8_t *staging)
     for (uint32_t i = 0; i < c->out_count && total < NET_STAGING_BYTES && !is_file(piece_at(c, i));
          i++) {
         struct slice bytes = piece_at(c, i)->bytes;
-        size_t size =
-            bytes.size < NET_STAGING_BYTES - total ? bytes.size : NET_STAGING_BYTES - total;
+        size_t size = MIN(bytes.size, NET_STAGING_BYTES - total);
         memcpy(staging + total, bytes.data, size);
         total += size;
     }

@@ -150,11 +150,9 @@ static bool keeps_alt_names(const X509 *current, const X509 *next)
     GENERAL_NAMES *after = X509_get_ext_d2i(next, NID_subject_alt_name, NULL, NULL);
     bool found = true;
     for (int i = 0; found && i < sk_GENERAL_NAME_num(before); i++) {
-        found = false;
-        for (int k = 0; !found && k < sk_GENERAL_NAME_num(after); k++) {
-            found = GENERAL_NAME_cmp(sk_GENERAL_NAME_value(before, i),
-                                     sk_GENERAL_NAME_value(after, k)) == 0;
-        }
+        GENERAL_NAME *name = sk_GENERAL_NAME_value(before, i);
+        found = FIND_INDEX(k, sk_GENERAL_NAME_num(after),
+                           GENERAL_NAME_cmp(name, sk_GENERAL_NAME_value(after, k)) == 0) >= 0;
     }
     GENERAL_NAMES_free(before);
     GENERAL_NAMES_free(after);

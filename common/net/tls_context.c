@@ -163,35 +163,34 @@ static SSL_CTX *create_context(void)
 enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
                       struct net_tls **out, struct err_text *text)
 {
-    struct net_tls tls = {.ctx = create_context(),
-                          .any_name = !config->verify_host_name,
-                          .has_truststore = tls_config_has_store(&config->truststore),
-                          .allow_weak_certificates = config->allow_weak_certificates};
+    struct net_tls *tls =
+        MEM_NEW(struct net_tls, .ctx = create_context(), .any_name = !config->verify_host_name,
+                .has_truststore = tls_config_has_store(&config->truststore),
+                .allow_weak_certificates = config->allow_weak_certificates);
     if (config->require_client_certificate) {
-        tls.server_verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+        tls->server_verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     } else if (config->request_client_certificate) {
-        tls.server_verify_mode = SSL_VERIFY_PEER;
+        tls->server_verify_mode = SSL_VERIFY_PEER;
     }
-    enum err e = set_versions_and_ciphers(tls.ctx, config, text);
-    if (e == ERR_NONE && tls.has_truststore) {
-        e = load_store(&tls, config, false, read_file, ctx, text);
-    } else if (e == ERR_NONE && SSL_CTX_set_default_verify_paths(tls.ctx) != 1) {
+    enum err e = set_versions_and_ciphers(tls->ctx, config, text);
+    if (e == ERR_NONE && tls->has_truststore) {
+        e = load_store(tls, config, false, read_file, ctx, text);
+    } else if (e == ERR_NONE && SSL_CTX_set_default_verify_paths(tls->ctx) != 1) {
         err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
         e = ERR_IO;
     }
     if (e == ERR_NONE && tls_config_has_store(&config->keystore)) {
-        e = load_store(&tls, config, true, read_file, ctx, text);
+        e = load_store(tls, config, true, read_file, ctx, text);
     }
     if (e == ERR_NONE && config->crl_path != NULL) {
-        e = net_tls_load_crls(&tls, config->crl_path, read_file, ctx, text);
+        e = net_tls_load_crls(tls, config->crl_path, read_file, ctx, text);
     }
     ERR_clear_error();
     if (e != ERR_NONE) {
-        sk_X509_CRL_pop_free(tls.crls, X509_CRL_free);
-        SSL_CTX_free(tls.ctx);
+        net_tls_free(tls);
         return e;
     }
-    *out = mem_dup(&tls, sizeof tls);
+    *out = tls;
     return ERR_NONE;
 }
 

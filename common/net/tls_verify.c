@@ -45,10 +45,8 @@ static bool is_in_truststore(X509_STORE_CTX *store, const X509 *certificate)
 {
     STACK_OF(X509) *namesakes =
         X509_STORE_CTX_get1_certs(store, X509_get_subject_name(certificate));
-    bool found = false;
-    for (int i = 0; !found && i < sk_X509_num(namesakes); i++) {
-        found = X509_cmp(sk_X509_value(namesakes, i), certificate) == 0;
-    }
+    bool found = FIND_INDEX(i, sk_X509_num(namesakes),
+                            X509_cmp(sk_X509_value(namesakes, i), certificate) == 0) >= 0;
     sk_X509_pop_free(namesakes, X509_free);
     return found;
 }

@@ -380,14 +380,11 @@ void planner_balance_leaders(struct planner *p)
         if (it->count == 0) {
             continue;
         }
-        int first = 0;
-        while (first < it->count && !may_lead(p, it, it->brokers[first])) {
-            first++;
-        }
+        int first = FIND_INDEX(i, it->count, may_lead(p, it, it->brokers[i]));
         /* A plan that copies data changes only the leaders of the partitions that it moves. A
          * preferred leader that is briefly unavailable keeps its other partitions. */
         bool selected = p->goal.kind == PLACEMENT_LEADERS ? first == 0 : planner_is_changed(it);
-        it->elects = it->obstacle == PLACEMENT_CAUSE_NONE && selected && first < it->count;
+        it->elects = it->obstacle == PLACEMENT_CAUSE_NONE && selected && first >= 0;
         it->leader = it->brokers[it->elects ? first : 0];
         count_leader(p, it, 1);
         if (it->elects) {

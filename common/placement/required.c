@@ -71,8 +71,7 @@ static void remove_least_needed(struct planner *p, struct item *it)
         }
     }
     planner_count_replica(p, it, it->brokers[at], -1);
-    it->count--;
-    memmove(it->brokers + at, it->brokers + at + 1, (size_t)(it->count - at) * sizeof *it->brokers);
+    ARRAY_REMOVE(it->brokers, it->count, at, 1);
 }
 
 static bool is_selected(UNUSED const struct planner *p, const struct item *it)

@@ -237,10 +237,8 @@ static void rewrite_token(struct rewriter *r)
 
 struct regex *regex_compile(const char *pattern, size_t size, char *error, size_t error_size)
 {
-    struct bytes input = {0};
-    bytes_append(&input, pattern, size);
-    bytes_append(&input, "", 1);
-    struct rewriter r = {.in = (const char *)input.data};
+    AUTO_FREE char *input = str_from_bytes(pattern, size);
+    struct rewriter r = {.in = input};
     bytes_printf(&r.out, "(?:");
     while (r.error == NULL && *r.in != '\0') {
         rewrite_token(&r);
@@ -254,16 +252,13 @@ struct regex *regex_compile(const char *pattern, size_t size, char *error, size_
                            ? NULL
                            : pcre2_compile(r.out.data, r.out.size, options, &status, &offset, NULL);
     bytes_free(&r.out);
-    bytes_free(&input);
     if (code == NULL) {
         unsigned char message[256] = "";
         pcre2_get_error_message(status, message, sizeof message);
         snprintf(error, error_size, "%s", r.error != NULL ? r.error : (const char *)message);
         return NULL;
     }
-    struct regex *regex = mem_zalloc(sizeof *regex);
-    *regex = (struct regex){code, pcre2_match_data_create(1, NULL)};
-    return regex;
+    return MEM_NEW(struct regex, .code = code, .match = pcre2_match_data_create(1, NULL));
 }
 
 bool regex_matches(const struct regex *regex, const char *text, size_t size)

@@ -144,12 +144,9 @@ static const char *read_module(struct parser *p, struct jaas *out)
     /* With a single module, all control flags have the same effect. */
     static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
     const char *flag = read_token(p);
-    for (size_t i = 0; flag != NULL && i < sizeof flags / sizeof flags[0]; i++) {
-        if (strcasecmp(flag, flags[i]) == 0) {
-            return NULL;
-        }
-    }
-    return "'required' is missing after the login module";
+    bool is_known =
+        flag != NULL && ARRAY_ANY(known, flags, ARRAY_LENGTH(flags), strcasecmp(flag, *known) == 0);
+    return is_known ? NULL : "'required' is missing after the login module";
 }
 
 static const char *read_options(struct parser *p, struct jaas *out)
@@ -234,10 +231,8 @@ static bool is_password(const char *name, const char *value)
 
 bool jaas_has_password(const char *text)
 {
-    char *name = find_option(text, is_password);
-    bool found = name != NULL;
-    mem_free(name);
-    return found;
+    AUTO_FREE char *name = find_option(text, is_password);
+    return name != NULL;
 }
 
 static bool names_property(UNUSED const char *name, const char *value)
@@ -248,16 +243,14 @@ static bool names_property(UNUSED const char *name, const char *value)
 
 static enum err check_expanded(const char *entry, struct err_text *text)
 {
-    char *name = find_option(entry, names_property);
+    AUTO_FREE char *name = find_option(entry, names_property);
     if (name == NULL) {
         return ERR_NONE;
     }
-    err_set(text,
-            "option %.100s refers to a ${...} system property that has no value: add "
-            "-DNAME=VALUE to KAFKA_OPTS, or write the value itself",
-            name);
-    mem_free(name);
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID,
+                    "option %.100s refers to a ${...} system property that has no value: add "
+                    "-DNAME=VALUE to KAFKA_OPTS, or write the value itself",
+                    name);
 }
 
 const char *jaas_find_file(struct arena *arena, const char *java_options)

@@ -37,10 +37,7 @@ enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool 
                   "set it to the first part of the brokers' principals, such as kafka, or select "
                   "another mechanism";
     }
-    if (problem != NULL) {
-        err_set(text, "%s", problem);
-    }
-    return problem != NULL ? ERR_INVALID : ERR_NONE;
+    return problem != NULL ? ERR_FAIL(text, ERR_INVALID, "%s", problem) : ERR_NONE;
 }
 
 static const char *copy_text(struct arena *arena, const char *text)

@@ -5,6 +5,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
+#include "tests/support/replica_access.h"
 
 struct fixture {
     struct populated_broker *broker;

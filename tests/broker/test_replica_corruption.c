@@ -4,6 +4,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/replica_access.h"
 
 enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70 };
 

@@ -72,11 +72,10 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
     int64_t reserved = log_reserved_bytes(write->total_bytes);
     write->free_bytes -= write->bytes;
     if (e == ERR_NONE && reserved > 0 && write->free_bytes < reserved) {
-        err_set(
-            text,
+        e = ERR_FAIL(
+            text, ERR_NO_SPACE,
             "the write would use the last %lld bytes of the disk, which are reserved for metadata",
             (long long)reserved);
-        e = ERR_NO_SPACE;
     }
     return e;
 }

@@ -325,11 +325,10 @@ enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_b
     enum err e = read_batch(c, found, text);
     ERR_CHAIN(e, check_offsets(c, found, text));
     if (e == ERR_NONE && !epoch_is_plausible(c, found)) {
-        err_set(text,
-                "the batch at position %" PRId64 " (offset %" PRId64
-                ") has the unexpected leader epoch %" PRId32,
-                position, found->batch.base_offset, found->batch.partition_leader_epoch);
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT,
+                     "the batch at position %" PRId64 " (offset %" PRId64
+                     ") has the unexpected leader epoch %" PRId32,
+                     position, found->batch.base_offset, found->batch.partition_leader_epoch);
     }
     if (e != ERR_NONE) {
         c->scan.at = position;

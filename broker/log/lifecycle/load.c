@@ -218,13 +218,12 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
         valid || state == CHECKED_ABSENT ? checked_state_damage(state) : "is corrupt";
     if (valid && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
         char expected[UUID_TEXT_BYTES];
-        err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
-                UUID_TEXT(&found), uuid_format(&load->topic_id, expected));
-        e = ERR_STALE;
+        e = ERR_FAIL(&load->task.text, ERR_STALE, "%s belongs to topic id %s, not to %s",
+                     load->task.path, UUID_TEXT(&found), uuid_format(&load->topic_id, expected));
     } else if (e == ERR_NONE && !valid && used && may_have_other_id(load, fs)) {
-        err_set(&load->task.text, "the damaged %s of %s does not name this topic's id",
-                PARTITION_METADATA_FILE, load->task.path);
-        e = ERR_STALE;
+        e = ERR_FAIL(&load->task.text, ERR_STALE,
+                     "the damaged %s of %s does not name this topic's id", PARTITION_METADATA_FILE,
+                     load->task.path);
     } else if (valid && used) {
         e = checked_file_repair(fs, load->task.path, PARTITION_METADATA_FILE, &content, state,
                                 &load->task.text);

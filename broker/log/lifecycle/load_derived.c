@@ -106,8 +106,7 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
         int64_t before_last = index_floor(&index, base, base + last.relative_offset - 1);
         struct segment_context context = load_segment_context(load, base);
         struct segment_checker checker;
-        segment_checker_init(&checker, fs, file, from < before_last ? from : before_last, size,
-                             &context);
+        segment_checker_init(&checker, fs, file, MIN(from, before_last), size, &context);
         e = summarize_tail(load, &checker, last, summary);
         segment_checker_free(&checker);
     }

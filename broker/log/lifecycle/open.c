@@ -1,6 +1,5 @@
 /* Opens and frees a log, and delivers its events to the owner. */
 #include "broker/log/files/derived_files.h"
-#include "broker/log/dir/segment_manifest.h"
 #include "broker/log/lifecycle/load.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would

@@ -41,8 +41,7 @@ bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
     if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return false;
     }
-    bool changed =
-        epochs_insert(&log->epochs, epoch, start_offset > log->start ? start_offset : log->start);
+    bool changed = epochs_insert(&log->epochs, epoch, MAX(start_offset, log->start));
     ASSERT(changed);
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;
@@ -330,9 +329,8 @@ enum err log_remote_state_parse(struct log_remote_state *state,
     enum err e = epochs_parse(epoch_checkpoint->data, epoch_checkpoint->size, &state->epochs, text);
     (void)epochs_truncate_end(&state->epochs, state->end_offset);
     if (e == ERR_NONE && state->epochs.count == 0) {
-        err_set(text, "the leader epoch checkpoint has no epoch for offset %lld",
-                (long long)state->end_offset - 1);
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the leader epoch checkpoint has no epoch for offset %lld",
+                     (long long)state->end_offset - 1);
     }
     ERR_CHAIN(e, check_snapshot(state, text));
     return e == ERR_NONE ? e : ERR_CORRUPT;

@@ -21,6 +21,7 @@
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/support/image_visitors.h"
+#include "tests/support/replica_access.h"
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
 

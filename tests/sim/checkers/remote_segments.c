@@ -12,6 +12,7 @@
 #include "common/base/mem.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/support/replica_access.h"
 
 enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
 enum { OVERLAPS_MAX_BYTES = 8000 };

@@ -15,6 +15,7 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/image_visitors.h"
+#include "tests/support/replica_access.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 

@@ -15,6 +15,7 @@
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/remote_segments.h"
+#include "tests/support/replica_access.h"
 
 enum {
     LEADER_PERCENT = 60,

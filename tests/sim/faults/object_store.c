@@ -3,6 +3,7 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/support/replica_access.h"
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };

@@ -9,6 +9,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
+#include "tests/support/replica_access.h"
 
 enum { TIMEOUT_MS = 1000, THINK_MS = 800, MOVES_MAX = 8, MOVE_PERCENT = 30, CANCEL_PERCENT = 15 };
 enum { RECOVERY_BYTES_PER_SECOND = 500000 };
