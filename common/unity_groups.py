@@ -19,7 +19,7 @@ GROUP_MAX_BYTES = 200_000  # Larger groups save little more, and leave cores idl
 COMMENT_OR_LITERAL = re.compile(r'''/\*.*?\*/|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'\\?.\'''', re.DOTALL)
 INCLUDE = re.compile(r'#include "(.*)"')
 FUNCTION = re.compile(r'\n(?:\w[\w *]*[ *])?([a-z]\w*)\(')
-COMPARATOR = re.compile(r'\nDEFINE_ORDER\((\w+)')
+DEFINED_BY_MACRO = re.compile(r'\nDEFINE_\w+\((\w+)')
 FUNCTION_POINTER = re.compile(r'\(\*(\w+)\)\(')
 TAG = re.compile(r'(?:struct|union|enum) (\w+) \{')
 ENUM_BODY = re.compile(r'\n(?:static |typedef )?enum[ \w]*\{([^}]*)')
@@ -42,7 +42,7 @@ class Source:
         self.function_pointers = set(FUNCTION_POINTER.findall(code))  # Only these can shadow a function.
         # Another file must not even use these for a local variable, which would be replaced or would shadow them.
         self.reserved = {*MACRO.findall(code), *VARIABLE_OR_TYPEDEF.findall(code), *ENUMERATOR.findall(','.join(ENUM_BODY.findall(code)))}
-        self.declared = {*self.reserved, *FUNCTION.findall(code), *COMPARATOR.findall(code), *('tag ' + tag for tag in TAG.findall(code))}
+        self.declared = {*self.reserved, *FUNCTION.findall(code), *DEFINED_BY_MACRO.findall(code), *('tag ' + tag for tag in TAG.findall(code))}
 
 
 @functools.lru_cache(maxsize=None)

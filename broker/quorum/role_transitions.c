@@ -290,7 +290,9 @@ void quorum_become_sole_leader(struct quorum *quorum)
     enter_role(quorum, QUORUM_LEADER);
     quorum->candidate.attempts = 0;
     quorum->leader.observer_count = 0;
-    quorum_find_voter(quorum, id)->ballot = BALLOT_GRANTED;
+    struct quorum_peer *self = quorum_find_voter(quorum, id);
+    ASSERT(self != NULL);
+    self->ballot = BALLOT_GRANTED;
     env_info(quorum->env, "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter",
              id, quorum->election.epoch);
     quorum_state_file_write(quorum);
