@@ -320,6 +320,11 @@ static void test_isolated_controller_replaces_no_broker(void **state)
     sim_run_for(t->sim, 1000);
     sim_isolate(node(t, 1)->node, true);
     sim_run_for(t->sim, 2800);
+    /* Broker 1 may shrink the ISRs of its own partitions. */
+    for (int32_t index = 0; index < NODES; index++) {
+        const struct image_partition *partition = partition_at(t, 1, "t", index);
+        assert_true(partition->replicas.ids[0] == 1 || partition->isr.count == 3);
+    }
     sim_isolate(node(t, 1)->node, false);
     sim_run_for(t->sim, 10000);
     for (int32_t id = 2; id <= NODES; id++) {

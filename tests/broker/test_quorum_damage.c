@@ -2,6 +2,8 @@
 #include "broker/quorum/snapshot.h"
 #include "tests/broker/quorum_fixture.h"
 
+#define COMMIT_POINTS "/data/.barnabas-commits"
+
 /* Recovery would overwrite recent damage with the journal's copy. */
 #define NO_JOURNAL "log.journal.bytes=0\n"
 #define SNAPSHOTS                                                                                  \
@@ -144,14 +146,18 @@ static void flipped_header_of_the_last_batch_is_restored(void **state)
 {
     (void)state;
     static const int64_t bytes[] = {6 /* base offset */, 15 /* epoch */, 26 /* last offset */};
-    for (size_t i = 0; i < sizeof bytes / sizeof bytes[0]; i++) {
+    for (size_t i = 0; i < 2 * (sizeof bytes / sizeof bytes[0]); i++) {
         start(250, 3, 0, false, false);
         commit_batches(2);
         struct member *member = follower();
         int32_t epoch = quorum_epoch(member->quorum);
         int64_t end = cluster.committed_end;
         member_crash(member, SIM_KILL);
-        damage_batch(member, end - 1, bytes[i]);
+        damage_batch(member, end - 1, bytes[i / 2]);
+        if (i % 2 == 1) { /* A commit point confirms the epoch too, but it may be lost. */
+            assert_true(sim_disk_exists(member->node, COMMIT_POINTS));
+            sim_disk_remove(member->node, COMMIT_POINTS);
+        }
         commit_batches(2);
         sim_isolate(member->node, true);
         member_start(member);

@@ -313,6 +313,55 @@ static void test_expiry_with_small_size_limit(void **state)
     txn_fixture_free(f);
 }
 
+/* Keeps new records of __transaction_state uncommitted for 500 ms. */
+static void delay_commits(struct txn_fixture *f)
+{
+    int32_t coordinator = brokers_leader(f->cluster, "__transaction_state");
+    sim_disk_stall(brokers_get(f->cluster, coordinator)->node, 500000);
+}
+
+static int64_t assigned_end(struct txn_fixture *f)
+{
+    return log_assigned_end(
+        replica_log(brokers_replica(f->cluster, brokers_leader(f->cluster, "t"), "t")));
+}
+
+static void test_batch_waits_for_committed_partition(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    struct raw_conn *c = raw_conn_new(brokers_get(f->cluster, brokers_leader(f->cluster, "t")));
+    delay_commits(f);
+    int32_t id =
+        raw_conn_send(c, WIRE_PRODUCE, 12, txn_produce_request(f, 0, 0, BATCH_TRANSACTIONAL));
+    brokers_run(f->cluster, 300);
+    assert_false(txn_is_committed(stored_txn(f)));
+    assert_int_equal(assigned_end(f), 0);
+    assert_int_equal(produce_error(raw_conn_receive(c, WIRE_PRODUCE, 12, id, &f->arena)),
+                     KAFKA_NONE);
+    raw_conn_free(c);
+    txn_fixture_free(f);
+}
+
+static void test_marker_waits_for_committed_decision(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(THREE_BROKERS);
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
+    struct raw_conn *c =
+        raw_conn_new(brokers_get(f->cluster, brokers_leader(f->cluster, "__transaction_state")));
+    struct end_txn_request r = {wire_str("x"), f->id, 0, COMMIT};
+    delay_commits(f);
+    raw_conn_send(c, WIRE_END_TXN, 5, &r);
+    brokers_run(f->cluster, 300);
+    assert_false(txn_is_committed(stored_txn(f)));
+    assert_int_equal(assigned_end(f), 1);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    assert_int_equal(assigned_end(f), 2);
+    raw_conn_free(c);
+    txn_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +377,8 @@ int main(void)
         cmocka_unit_test(test_marker_ignores_size_limit),
         cmocka_unit_test(test_oversized_batch_stops_growing),
         cmocka_unit_test(test_expiry_with_small_size_limit),
+        cmocka_unit_test(test_batch_waits_for_committed_partition),
+        cmocka_unit_test(test_marker_waits_for_committed_decision),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

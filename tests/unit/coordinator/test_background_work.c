@@ -507,6 +507,24 @@ static void test_sweeps_in_slices(void **state)
     fixture_free(f);
 }
 
+static void test_assignment_waits_for_commit(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_jobs();
+    assert_int_equal(await_heartbeat(SEND(f, "a")), KAFKA_NONE);
+    expect_targets(f, "2/2 a=4");
+    sim_disk_stall(f->node, 500000);
+    struct test_call *a = SEND(f, "a");
+    fixture_run(f, 400);
+    assert_false(a->done);
+    call_wait(a);
+    const struct consumer_group_heartbeat_response *response = a->call.response;
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(response->member_epoch, 2);
+    call_free(a);
+    fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -527,6 +545,7 @@ int main(void)
         cmocka_unit_test(test_deletion_outlives_its_request),
         cmocka_unit_test(test_shard_unloads_during_deletion),
         cmocka_unit_test(test_sweeps_in_slices),
+        cmocka_unit_test(test_assignment_waits_for_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -128,10 +128,13 @@ static void test_power_loss_at_every_operation(void **state)
             assert_int_equal(fx->log->entry->first_dirty_offset, 3);
             fixture_crash(fx, SIM_POWER);
         }
+        int64_t checkpointed = fx->log->entry->checkpointed_recovery_point;
         fixture_restart(fx);
         assert_true(fixture_open(fx));
         log_set_high_watermark(fx->log, log_end(fx->log));
         assert_non_null(strstr(describe_log(fx), "a1 b2"));
+        /* Other files can explain the gap too, so recovery alone does not prove the order. */
+        assert_true(strstr(describe_log(fx), "a0") != NULL || checkpointed == 3);
         fixture_free(fx);
     }
 }

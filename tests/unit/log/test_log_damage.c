@@ -1133,23 +1133,32 @@ static void test_local_repair_of_last_batch_before_cut(void **state)
     check_restored(fx);
 }
 
-static void test_commit_point_supplies_last_epoch(void **state)
+static void check_commit_point_supplies_last_epoch(int epochs)
 {
-    (void)state;
     struct log_fixture *fx = fixture_new(1);
     fx->repairs_damage = true;
     assert_true(fixture_open(fx));
     commit_batches(fx, 1);
-    fx->epoch++;
-    commit_batches(fx, 1);
+    for (int i = 1; i < epochs; i++) {
+        fx->epoch++;
+        commit_batches(fx, 1);
+    }
     fixture_crash(fx, SIM_KILL);
     sim_disk_put(fx->node, segment_of_batch(0).text, "", 0);
     sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint");
     sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
     start(fx, CRASH);
     assert_int_equal(log_last_epoch(fx->log), fx->epoch);
-    assert_int_equal(repair_with(fx, 0, 2), ERR_NONE);
+    assert_int_equal(repair_with(fx, 0, epochs), ERR_NONE);
     check_restored(fx);
+}
+
+/* A commit point describes two epochs completely. Of three, it lacks the start of the second. */
+static void test_commit_point_supplies_last_epoch(void **state)
+{
+    (void)state;
+    check_commit_point_supplies_last_epoch(2);
+    check_commit_point_supplies_last_epoch(3);
 }
 
 /* The broker crashes before it has loaded the log, whose high watermark is out of date. */

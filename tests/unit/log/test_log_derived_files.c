@@ -332,12 +332,10 @@ static void test_read_rebuilds_offset_index(void **state)
 }
 
 /* Every flip that keeps the time index ascending must leave the lookups right. */
-static void test_time_index_entries(void **state)
+static void flip_time_index_entries(enum moment moment, const char *path)
 {
-    (void)state;
-    struct scenario s = scenario_new(RUNNING);
-    const struct file_image *times =
-        dir_image_find(&s.image, PARTITION "00000000000000000016.timeindex");
+    struct scenario s = scenario_new(moment);
+    const struct file_image *times = dir_image_find(&s.image, path);
     for (int64_t at = 0; at < (int64_t)times->content.size; at += 12) {
         for (uint8_t mask = 1; mask <= 8; mask *= 2) {
             try_damage(&s, times, at + 7, mask);
@@ -345,6 +343,13 @@ static void test_time_index_entries(void **state)
         }
     }
     scenario_free(&s);
+}
+
+static void test_time_index_entries(void **state)
+{
+    (void)state;
+    flip_time_index_entries(RUNNING, PARTITION "00000000000000000016.timeindex");
+    flip_time_index_entries(AFTER_SHUTDOWN, PARTITION "00000000000000000032.timeindex");
 }
 
 /* The entry for offset 4 is lowered from 40 to 32, below the timestamp 39 of offset 3. */
@@ -473,6 +478,22 @@ static void test_snapshot_from_before_compaction(void **state)
     fixture_free(fx);
 }
 
+/* The active segment's indexes are trusted once they are in memory. The second entry's position
+ * moves to the next batch, so the file is still ascending. */
+static void test_active_index_is_checked_on_load(void **state)
+{
+    (void)state;
+    static const char path[] = PARTITION "00000000000000000032.index";
+    struct scenario s = scenario_new(AFTER_SHUTDOWN);
+    dir_image_restore(&s.image);
+    assert_true(sim_disk_flip(s.fx->node, path, 15, BATCH_BYTES));
+    restart(s.fx);
+    int64_t rebuilt_on_load = s.fx->dir->damage_stats.rebuilt_files;
+    check_answers(&s, path);
+    assert_int_equal(rebuilt_on_load, 1);
+    scenario_free(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -488,6 +509,7 @@ int main(void)
         cmocka_unit_test(test_snapshot_from_before_compaction),
         cmocka_unit_test(test_file_and_copy_damaged),
         cmocka_unit_test(test_indexes_of_older_kafka_are_valid),
+        cmocka_unit_test(test_active_index_is_checked_on_load),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
