@@ -150,9 +150,8 @@ static void test_corruption_found_at_startup(void **state)
 
 /* The damage hides the start of the last leader epoch, so the log seems to diverge from the
  * leader's below the high watermark, and no other replica's batch seems to fit. */
-static void test_damaged_tail_hides_leader_epoch(void **state)
+static void check_damaged_tail(bool loses_epoch_files)
 {
-    (void)state;
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
@@ -173,10 +172,25 @@ static void test_damaged_tail_hides_leader_epoch(void **state)
     memset(content.data + from, 0, content.size - from);
     sim_disk_put(brokers_get(t, victim)->node, path, content.data, content.size);
     bytes_free(&content);
+    static const char *const files[] = {".barnabas-commits", "t-0/leader-epoch-checkpoint",
+                                        "t-0/leader-epoch-checkpoint.tmp"};
+    for (size_t i = 0; loses_epoch_files && i < sizeof files / sizeof *files; i++) {
+        char file[128];
+        snprintf(file, sizeof file, "%.*s%s", (int)strlen("/data/a/"), path, files[i]);
+        sim_disk_remove(brokers_get(t, victim)->node, file);
+    }
     brokers_start(t, victim);
     brokers_run(t, 10000);
     check_fully_replicated(t, "t", RECORDS + 1);
     three_brokers_free(t);
+}
+
+/* The epoch is hidden only if neither its checkpoint nor a commit point has it. */
+static void test_damaged_tail_hides_leader_epoch(void **state)
+{
+    (void)state;
+    check_damaged_tail(false);
+    check_damaged_tail(true);
 }
 
 struct loss_query {

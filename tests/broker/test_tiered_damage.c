@@ -164,11 +164,13 @@ static int32_t leave_last_copy_on_follower(struct three_brokers *t)
     return follower;
 }
 
-static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
+static void check_slow_replacement(bool is_cut)
 {
-    (void)state;
     struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
     int32_t follower = leave_last_copy_on_follower(t);
+    if (is_cut) {
+        damage_object(t, ".log", CUT);
+    }
     sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
                                                          .key_part = ".rsm-manifest",
                                                          .hangs = true});
@@ -182,6 +184,14 @@ static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
     assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS);
     assert_string_equal(reported(t, brokers_leader(t, "t")), "");
     three_brokers_free(t);
+}
+
+/* The follower reports corruption to the leader. Of a cut object, its new copy is the only sign. */
+static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
+{
+    (void)state;
+    check_slow_replacement(false);
+    check_slow_replacement(true);
 }
 
 static void a_lagging_follower_replaces_a_segment_before_it_discards_its_log(void **state)

@@ -142,8 +142,9 @@ static void test_full_ring_is_not_overwritten(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(3);
-    fx->dir->journal.checkpoint_running = true;
+    sim_disk_hang(fx->node, 1U << SIM_OPEN, JOURNAL, 10000000);
     commit(fx, 100, 100);
+    assert_true(fx->dir->journal.checkpoint_running);
     assert_in_range(journal_commits(fx), 40, JOURNAL_BYTES / ENV_BLOCK_BYTES - 2);
     check_after_power_loss(fx);
     fixture_free(fx);

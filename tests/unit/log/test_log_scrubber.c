@@ -312,7 +312,8 @@ static void test_pass_reaches_every_partition(void **state)
      * scrubber has reached it. */
     fx->log = logs[0];
     configure(fx, SLOW, 0);
-    while (log_damage_count(logs[1]) == 0) {
+    for (int rounds = 0; log_damage_count(logs[1]) == 0; rounds++) {
+        assert_true(rounds < 200);
         fixture_clear_model(fx);
         append(fx, 20);
         fixture_run(fx, 500);

@@ -703,6 +703,23 @@ static void test_lost_first_segment_commits_nothing(void **state)
     fixture_free(fx);
 }
 
+/* A snapshot without the lost segment's open transaction would later expose aborted records. */
+static void test_retention_replays_only_complete_segments(void **state)
+{
+    (void)state;
+    for (int is_lost = 0; is_lost < 2; is_lost++) {
+        struct log_fixture *fx = open_filled(1);
+        sim_disk_remove(fx->node, file_of(base_of(1), ".snapshot"));
+        if (is_lost) {
+            sim_disk_remove(fx->node, file_of(0, ".log"));
+        }
+        retain(fx, base_of(1));
+        assert_false(sim_disk_exists(fx->node, file_of(0, ".index")));
+        assert_int_equal(sim_disk_exists(fx->node, file_of(base_of(1), ".snapshot")), !is_lost);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -727,6 +744,7 @@ int main(void)
         cmocka_unit_test(test_crash_while_the_log_start_advances),
         cmocka_unit_test(test_crash_during_restart_from_remote),
         cmocka_unit_test(test_crash_during_full_truncation),
+        cmocka_unit_test(test_retention_replays_only_complete_segments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
