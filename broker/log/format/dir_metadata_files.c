@@ -104,7 +104,9 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
             good = number_parse(value, 0, 1, &version);
         } else if ((value = value_of(line, "cluster.id", '=')) != NULL) {
             remove_backslashes(value);
-            good = value[0] != '\0' && strlen(value) < sizeof meta->cluster_id;
+            /* White space at either end would be lost when the file is written again. */
+            good = value[0] != '\0' && strlen(value) < sizeof meta->cluster_id && value[0] != ' ' &&
+                   !isspace((unsigned char)value[strlen(value) - 1]);
             snprintf(meta->cluster_id, sizeof meta->cluster_id, "%.63s", value);
         } else if ((value = value_of(line, "node.id", '=')) != NULL ||
                    (value = value_of(line, "broker.id", '=')) != NULL) {
