@@ -53,6 +53,7 @@ static bool would_lead_with_empty_log(const struct assignment *assignment,
 static void move_replica(struct assignment *assignment, const struct image_topic *topic,
                          const struct image_partition *partition, int32_t index)
 {
+    ASSERT(index >= 0 && index < partition->replicas.count);
     LOCAL_ARENA(arena);
     struct controller *controller = assignment->controller;
     int32_t id = assignment->broker->id;

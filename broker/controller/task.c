@@ -46,7 +46,7 @@ void call_set_error(const struct controller_api *api, struct api_call *call, int
                     const char *message)
 {
     const struct wire_api *wire = wire_api_of(call->api_key);
-    ASSERT(wire != NULL && api != NULL && error != 0);
+    ASSERT(wire != NULL && api != NULL && error != 0 && message != NULL);
     wire_defaults(wire->response, call->response);
     api->reject(call, error, message);
     call->error_code = error;
