@@ -78,7 +78,7 @@
       "gauge", "", "Open fetch sessions.")                                                         \
     X(METRIC_FETCH_SESSION_EVICTIONS,                                                              \
       "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "counter", "",      \
-      "Fetch sessions that were ended to make room for another.")                                  \
+      "Fetch sessions that were evicted to admit a new session.")                                  \
     X(METRIC_CONNECTIONS, "kafka_server_socket_server_metrics_connection_count", "gauge",          \
       "listener, networkProcessor", "Open inbound connections. The processor is always 0.")        \
     X(METRIC_CONNECTIONS_OPENED, "kafka_server_socket_server_metrics_connection_creation_total",   \

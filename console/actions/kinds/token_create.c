@@ -60,7 +60,7 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
     }
     PLAN_DETAIL(plan, "lifetime", "%s",
                 c->lifetime_ms > 0 ? TEXT_AGE(c->lifetime_ms) : "the cluster's longest");
-    PLAN_ALLOW(plan, "Whoever has the token will have all the rights of its owner.");
+    PLAN_ALLOW(plan, "Any client with the token will have all the rights of its owner.");
     return true;
 }
 
