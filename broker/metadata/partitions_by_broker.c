@@ -196,6 +196,7 @@ struct image_scan image_scan_begin(const struct image *image, enum image_partiti
                                          [IMAGE_IMBALANCED] = IMBALANCED,
                                          [IMAGE_WITH_ELR] = WITH_ELR,
                                          [IMAGE_REASSIGNING] = REASSIGNING};
+    ASSERT(set != IMAGE_IN_ISR || broker_id >= 0);
     struct image_scan scan = {.image = image};
     scan.broker_id = set == IMAGE_IN_ISR   ? broker_id
                      : set == IMAGE_IN_ELR ? elr_pseudo_id(broker_id)
