@@ -283,6 +283,19 @@ static void test_deletion_waits_for_the_sync(void **state)
     fixture_free(fx);
 }
 
+/* The controller moves leadership away only once the directory is reported as failed. */
+static void test_open_failure_fails_the_directory(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(3);
+    assert_true(fixture_open(fx) && append_some(fx, 2) && fixture_close(fx));
+    assert_true(fixture_open_dir(fx));
+    sim_disk_fail(fx->node, SIM_ANY_OP, "/data/logs/topic-3", 1, ERR_IO, true);
+    assert_false(fixture_open_log(fx));
+    assert_true(log_dir_failed(fx->dir));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +306,7 @@ int main(void)
         cmocka_unit_test(test_close_and_delete_always_complete),
         cmocka_unit_test(test_delete_on_full_disk),
         cmocka_unit_test(test_deletion_waits_for_the_sync),
+        cmocka_unit_test(test_open_failure_fails_the_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
