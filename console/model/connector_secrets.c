@@ -23,7 +23,8 @@ static bool names_secret(const char *name, size_t size)
         }
     }
     return ends_with(plain, "pass") || str_equal(plain, "sig") ||
-           (ARRAY_ANY(word, words, ARRAY_LENGTH(words), strstr(plain, *word) != NULL) &&
+           (strlen(plain) >= strlen("pwd") &&
+            ARRAY_ANY(word, words, ARRAY_LENGTH(words), strstr(plain, *word) != NULL) &&
             !ARRAY_ANY(end, endings, ARRAY_LENGTH(endings), ends_with(plain, *end)));
 }
 
@@ -71,6 +72,7 @@ static const char *assigned_secret(const char *text, const char *at, size_t *siz
 /* Returns the first secret inside `text` and sets its size, or returns NULL. */
 static const char *embedded_secret(const char *text, size_t *size)
 {
+    const char *c = text, *end = NULL; /* Adjacent URLs share the search for the last '@'. */
     for (const char *at = text; (at = strpbrk(at, "=:$")) != NULL; at++) {
         const char *secret = NULL;
         bool is_oracle = starts_with(at, ":thin:"); /* As in jdbc:oracle:thin:USER/SECRET@HOST. */
@@ -80,8 +82,8 @@ static const char *embedded_secret(const char *text, size_t *size)
             const char *user = at + (is_oracle ? 6 : 3);
             user += placeholders_size(user);
             const char *colon = user + strcspn(user, ":/@;? \n");
-            const char *end = NULL;
-            for (const char *c = colon; c - colon < 512 && (unsigned char)*c > ' '; c++) {
+            end = end != NULL && end >= colon ? end : NULL;
+            for (c = MAX(c, colon); c - colon < 512 && (unsigned char)*c > ' '; c++) {
                 end = *c == '@' ? c : end;
             }
             /* Without a password, the user name is often a token. */
@@ -237,7 +239,8 @@ const char *connector_secret_scrub(struct arena *arena, const char *text,
             }
         }
     }
-    for (const char *at = text; (at = embedded_secret(at, &size)) != NULL; at += size) {
+    for (const char *at = text; (at = embedded_secret(at, &size)) != NULL && left-- > 0;
+         at += size) {
         memset(copy + (at - text), 0, size);
     }
     if (left < 0 || str_equal(copy, text)) {

@@ -87,6 +87,19 @@ static void test_classifies_settings(UNUSED void **state)
     assert_true(json_is_null(json_object_get(types, "Absent")));
 }
 
+/* A trace can quote a record, so a producer chooses how many secrets it appears to have. */
+static void test_masks_whole_message_with_too_many_secrets(UNUSED void **state)
+{
+    LOCAL_ARENA(arena);
+    const char *text = "";
+    for (int count = 1; count <= 257; count++) {
+        text = arena_printf(&arena, "%spwd=tiger;", text);
+        const char *masked = connector_secret_mask(&arena, "", text, NULL);
+        assert_null(strstr(masked, "tiger"));
+        assert_int_equal(str_equal(masked, "[hidden]"), count == 257);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_masks_values),
