@@ -39,7 +39,8 @@ class ForbiddenApis(unittest.TestCase):
                 for line in 'cluster check', 'topic list', 'topic describe-config orders', 'group reset idle earliest', 'partition elect':
                     with self.subTest(cause, line=line):
                         self.run_command(mock, line, 0)
-                for line in 'broker describe-config 1', 'broker alter-config 1 log.retention.ms=999999999', 'partition reassign orders:0 3,2':
+                for line in ('broker describe-config 1', 'broker alter-config 1 log.retention.ms=999999999', 'partition reassign orders:0 3,2',
+                             'partition reassign orders:0 cancel', 'partition reassign orders:0 1,2'):
                     with self.subTest(cause, line=line):
                         done = self.run_command(mock, line)
                         self.assertRegex(done.stdout + done.stderr, cause + '|DescribeConfigs.*(INVALID_REQUEST|UNSUPPORTED_VERSION)')

@@ -135,6 +135,11 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
     plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
+    if (exists && plan->already_applied && a->spec.ops->is_fresh == action_reassignments_fresh &&
+        model_part_is_refused(&m->parts[MODEL_REASSIGNMENTS])) {
+        return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
+                        TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
+    }
     if (exists && plan->already_applied && a->spec.group[0] == '\0' &&
         a->spec.ops->rest_service == NULL && !has_active_controller(m)) {
         plan->already_applied = false;
