@@ -291,12 +291,13 @@ static void on_poll_ended(void *ctx, const char *why)
 static void format_poll_error(const struct once *o, const struct options *options,
                               char why[ONCE_ERROR_BYTES])
 {
-    char none[600];
     if (o->rejected) {
         snprintf(why, ONCE_ERROR_BYTES, "%s", TEXT_SAFE(o->session.poll_error));
         return;
     }
-    snprintf(none, sizeof none, "no response from any broker at %s", options->target.bootstrap);
+    char *none = TEXT_FORMAT(
+        "no response from any broker at %s; a slow network or login needs a longer --timeout",
+        options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
              TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error));
 }

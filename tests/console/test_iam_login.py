@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import tempfile
@@ -99,8 +100,8 @@ class IamLogin(Fixture):
 
     def test_warnings(self):
         for form in IAM, OAUTH:
-            errors = self.run_console(form, 'awsMaxRetries="7"').stderr
-            self.assertIn('awsMaxRetries has no effect', errors)
+            errors = self.run_console(form, 'awsMaxRetries="7" awsProfile=keys awsStsRegion="eu-north-1"').stderr
+            self.assertEqual(re.findall(r'(\w+) has no effect', errors), ['awsMaxRetries', 'awsProfile'])
             self.assertEqual(errors.count('IAM login is not encrypted'), 1)
 
     def test_roles(self):
@@ -116,7 +117,7 @@ class IamLogin(Fixture):
     def test_errors(self):
         wrong = {'AWS_SECRET_ACCESS_KEY': 'wrong'}
         for form, options, variables, message in [
-            (IAM, '', wrong, 'AKIAENV (from the AWS_* environment variables, for eu-west-1)'),
+            (IAM, '', wrong, 'AKIAENV (from the AWS_* environment variables, for eu-west-1; it needs kafka-cluster:Connect)'),
             (OAUTH, '', wrong, 'invalid_token'),
             (IAM, f'awsRoleArn="{ROLE}"', wrong, 'HTTP 403 SignatureDoesNotMatch'),
             (IAM, '', {'host': 'kafka.example', 'AWS_REGION': ''}, 'set AWS_REGION'),
@@ -124,7 +125,7 @@ class IamLogin(Fixture):
             (IAM, 'awsProfileName=missing', {}, 'profile missing has no credentials'),
             (IAM, '', {'AWS_ACCESS_KEY_ID': '', 'AWS_PROFILE': 'missing'}, 'profile missing has no credentials'),
             (IAM, 'awsProfileName=circular', {}, 'circular or too long'),
-            (IAM, 'awsProfileName=failing', {}, 'credential_process failed'),
+            (IAM, 'awsProfileName=failing', {}, 'credential_process failed with status 1'),
             (IAM, 'awsProfileName=sso', {}, 'export-credentials'),
             (IAM, 'awsMskRegionProvider=a.B', {}, 'names a Java class'),
             (IAM, 'awsShouldUseFips=true', {}, 'AWS_ENDPOINT_URL_STS'),

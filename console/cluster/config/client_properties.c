@@ -178,11 +178,14 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
     if (value == NULL) {
         return ERR_INVALID;
     }
-    static const char *const unused[] = {"awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs"};
-    FOR_EACH(option, unused, ARRAY_LENGTH(unused)) {
-        if (str_equal(name, "sasl.jaas.config") && strstr(value, *option) != NULL) {
-            warn(l, arena_printf(&l->arena, "the JAAS option %s has no effect", *option));
+    struct jaas jaas; /* The login reports a syntax error. */
+    if (str_equal(name, "sasl.jaas.config") && jaas_read(value, &jaas, NULL) == ERR_NONE) {
+        FOR_EACH(o, jaas.options, jaas.count) {
+            if (iam_login_ignores_option(o->name)) {
+                warn(l, arena_printf(&l->arena, "the JAAS option %s has no effect", o->name));
+            }
         }
+        jaas_free(&jaas);
     }
     if ((str_equal(value, IAM_MECHANISM) || str_equal(value, IAM_OAUTH_HANDLER)) &&
         !client_config_uses(l->settings, "SSL")) {

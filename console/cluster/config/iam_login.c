@@ -131,7 +131,9 @@ static enum err run_command(void *ctx, const char *command, struct bytes *out,
     }
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
-    err_set(text, "credential_process failed or timed out; run it in a shell to see the cause");
+    err_set(text, "credential_process %s; it has no terminal here, so run it in a shell first",
+            WIFEXITED(status) ? arena_printf(&arena, "failed with status %d", WEXITSTATUS(status))
+                              : "failed or timed out");
     enum err e =
         status != 0 ? ERR_IO
                     : file_read_into(NULL, arena_printf(&arena, "/proc/self/fd/%d", fd), out, text);
@@ -220,10 +222,8 @@ static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice cha
     if (s->awaits_acceptance) {
         /* Success is an empty message in OAUTHBEARER, and a request id in AWS_MSK_IAM. */
         s->awaits_acceptance = (challenge.size == 0) != uses_oauth;
-        err_set(why,
-                "the broker rejected the IAM login of %s (%.*s); check that its policy allows "
-                "kafka-cluster:Connect",
-                sasl->user, (int)MIN(challenge.size, 200),
+        err_set(why, "the broker rejected the IAM login of %s (%.*s)", sasl->user,
+                (int)MIN(challenge.size, 200),
                 challenge.size > 0 ? (const char *)challenge.data : "");
         return s->awaits_acceptance ? CLIENT_SASL_FAILED : CLIENT_SASL_DONE;
     }
@@ -242,8 +242,8 @@ static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice cha
                         "AWS IAM: the host name %s contains no region; set AWS_REGION", s->host);
     }
     sasl->user =
-        arena_printf(&s->arena, "%s (from %s, for %s)", identity->credentials.access_key_id,
-                     identity->credentials.origin, region);
+        arena_printf(&s->arena, "%s (from %s, for %s; it needs kafka-cluster:Connect)",
+                     identity->credentials.access_key_id, identity->credentials.origin, region);
     iam_login_sign(&identity->credentials, region, uses_oauth ? NULL : s->host, clock_ms(), reply);
     s->awaits_acceptance = true;
     return CLIENT_SASL_SEND;
@@ -283,6 +283,18 @@ struct client_sasl *iam_login_start(struct iam_login *l, const char *host)
 static const char *copy_option(struct iam_login *l, const struct jaas *jaas, const char *name)
 {
     return arena_strdup_or_null(&l->arena, jaas_option(jaas, name));
+}
+
+bool iam_login_ignores_option(const char *name)
+{
+    static const char *const used[] = {"ProfileName",        "RoleArn",
+                                       "RoleSessionName",    "RoleExternalId",
+                                       "RoleAccessKeyId",    "RoleSecretAccessKey",
+                                       "RoleSessionToken",   "StsRegion",
+                                       "ShouldUseFips",      "MskRegionProvider",
+                                       "AddDefaultProviders"};
+    return starts_with(name, "aws") &&
+           !ARRAY_ANY(u, used, ARRAY_LENGTH(used), str_equal(name + 3, *u));
 }
 
 struct iam_login *iam_login_new(bool uses_oauth, const struct jaas *jaas, const char *socks5,

@@ -23,3 +23,5 @@ struct client_sasl *iam_login_start(struct iam_login *l, const char *host);
  * is Unix time. */
 void iam_login_sign(const struct credentials *credentials, const char *region, const char *host,
                     int64_t now_ms, struct bytes *out);
+/* Returns true for an aws* JAAS option that has no effect, such as a misspelled one. */
+bool iam_login_ignores_option(const char *name);
