@@ -159,7 +159,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
         if (strcmp(problem, c->warned) != 0) {
             topic_print_notice(problem[0] == '\0' ? "all partitions are being read again"
                                                   : problem);
-            snprintf(c->warned, sizeof c->warned, "%s", problem);
+            text_format(c->warned, "%s", problem);
             c->next_notice_ms = uv_now(&c->session.loop) + WARNING_MS;
         }
     } else if (report->partitions > 0 && isatty(STDERR_FILENO)) {

@@ -325,10 +325,7 @@ static void review_plan(struct planner *pl, int first_acl)
     }
     /* A pipeline that always confirms deletions must not thereby confirm a lockout. */
     bool locks_out = alter_security_review_acls(plan, first_acl, pl->model);
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-             locks_out         ? "lockout"
-             : destructive > 0 ? "cluster"
-                               : "");
+    text_format(plan->confirm_name, "%s", locks_out ? "lockout" : destructive > 0 ? "cluster" : "");
 }
 
 static int count_possible_rows(const struct planner *pl)

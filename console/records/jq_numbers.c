@@ -180,11 +180,6 @@ bool jq_numbers_add_expression(struct jq_numbers *n, const char *expression)
     return computes;
 }
 
-static bool is_movable(const struct jq_number *number)
-{
-    return number->is_wide && !number->is_literal;
-}
-
 /* Leaves one entry for each value. It is a literal only if the record lacks that value. */
 static void merge_equal_numbers(struct jq_numbers *n, bool *is_fixed)
 {
@@ -197,7 +192,7 @@ static void merge_equal_numbers(struct jq_numbers *n, bool *is_fixed)
         } else if (!number.is_literal && (number.is_wide || n->items[kept - 1].is_literal)) {
             n->items[kept - 1] = number;
         }
-        is_fixed[kept - 1] = is_fixed[kept - 1] || !is_movable(&number);
+        is_fixed[kept - 1] = is_fixed[kept - 1] || !number.is_wide || number.is_literal;
     }
     n->count = kept;
 }

@@ -261,16 +261,3 @@ char *keys_name(int key, char out[16])
     }
     return out;
 }
-
-int keys_parse_name(const char *name)
-{
-    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
-        if (strcmp(named[i].name, name) == 0) {
-            return named[i].key;
-        }
-    }
-    if (strncmp(name, "Ctrl+", 5) == 0 && name[5] >= 'A' && name[5] <= '_' && name[6] == '\0') {
-        return KEY_CTRL(name[5]);
-    }
-    return name[0] > ' ' && name[0] < 127 && name[1] == '\0' ? name[0] : 0;
-}

@@ -148,5 +148,3 @@ enum input keys_lookup(int key);
 int keys_first(enum input input);
 /* Writes a key's name, such as "Ctrl+L", "Enter" or "j", and returns `out`. */
 char *keys_name(int key, char out[16]);
-/* Returns the key code for a name, or 0 if the name is unknown. */
-int keys_parse_name(const char *name);

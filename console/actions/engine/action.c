@@ -87,8 +87,7 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
         plan->possible = plan->already_applied = false;
         plan->row_count = plan->change_count = plan->load_count = 0;
         plan->detail_count = 1; /* Only the cluster's name remains. */
-        snprintf(plan->notice, sizeof plan->notice,
-                 "Waiting for replica sizes and the reassignments in progress.");
+        text_format(plan->notice, "Waiting for replica sizes and the reassignments in progress.");
     }
 }
 
@@ -118,10 +117,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
     }
     if (a->spec.ops->query != NULL && a->query == NULL) {
-        plan->pending = true;
         text_add(plan->title, "Preparing the change");
-        text_add(plan->notice, "Waiting for the %s's current state.",
-                 a->spec.ops->rest_service != NULL ? "server" : "cluster");
+        PLAN_WAIT(plan, "Waiting for the %s's current state.",
+                  a->spec.ops->rest_service != NULL ? "server" : "cluster");
         return true;
     }
     if (a->query != NULL && a->query->error.text[0] != '\0') {

@@ -248,7 +248,7 @@ struct action_plan {
     char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
     /* The topic name, group id or broker id that the operator must type to confirm a destructive
      * action. Empty for other actions. */
-    char confirm_name[ACTION_GROUP_BYTES];
+    char confirm_name[TEXT_MAX];
     /* The request types that the plan needs, with one bit per enum action_phase value. */
     unsigned phases;
     /* The planned changes, one per partition or resource; allocated in `arena`. */

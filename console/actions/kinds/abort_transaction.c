@@ -131,7 +131,7 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
     }
     plan->possible = plan->row_count > 0;
     if (plan->possible) {
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
+        text_format(plan->confirm_name, "%s", name);
     }
     return true;
 }

@@ -500,7 +500,7 @@ static void add_warnings(const struct planner *pl, const char *name)
                   pl->barnabasd_config);
     }
     if (pl->loses_data || pl->removes_unlisted) {
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
+        text_format(plan->confirm_name, "%s", name);
     }
     if (resource_of(pl->spec) == CONFIG_RESOURCE_LOGGERS) {
         text_add(plan->notice, "The levels last until the broker restarts.");

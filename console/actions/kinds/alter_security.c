@@ -170,8 +170,7 @@ static void review_users(struct action_plan *plan, const struct model *m)
     warn(plan, "Open connections stay authenticated. `user block` closes them.");
     if (row->to_text == NULL) {
         warn(plan, "The user's ACLs and quotas are kept.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-                 security_user_name(principal));
+        text_format(plan->confirm_name, "%s", security_user_name(principal));
     }
 }
 
@@ -272,7 +271,7 @@ bool alter_security_review_acls(struct action_plan *plan, int first, const struc
 static void review_acls(struct action_plan *plan, const struct model *m)
 {
     if (alter_security_review_acls(plan, 0, m)) {
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+        text_format(plan->confirm_name, "cluster");
     }
 }
 

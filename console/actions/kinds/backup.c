@@ -182,7 +182,7 @@ static void plan_security(struct action_plan *plan, const struct catalog *c, con
         }
         if (kind == SECURITY_ACL && plan->row_count > first &&
             alter_security_review_acls(plan, first, m)) {
-            snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+            text_format(plan->confirm_name, "cluster");
         }
     }
 }
@@ -482,7 +482,7 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
     text_add(plan->title, "Claim the key prefix");
     PLAN_DETAIL(plan, "owner", "%s", owner);
     text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+    text_format(plan->confirm_name, "cluster");
     plan->possible = plan->volatile_rows = true;
     return true;
 }

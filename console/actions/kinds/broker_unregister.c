@@ -24,7 +24,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
                  id);
     } else {
         PLAN_ALLOW(plan, "The broker will register again if it is restarted.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", id);
+        text_format(plan->confirm_name, "%s", id);
     }
     return true;
 }

@@ -326,7 +326,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
              "The offsets remain, and a new connector of this name continues from them.");
     if (list_changes(plan, c) > 0) {
         plan->irreversible = "the config has secrets, which the journal does not keep";
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", c->name);
+        text_format(plan->confirm_name, "%s", c->name);
         text_add(plan->notice, "%s", spec->undo ? " The secrets may have changed since." : "");
     }
     connector_plan_request(plan, c, "DELETE", "", NULL);

@@ -280,7 +280,7 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
     }
     if (ARRAY_ANY(row, plan->rows, plan->row_count, connector_row_is_masked(row))) {
         plan->irreversible = "the offsets have secrets, which the journal does not keep";
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", c->name);
+        text_format(plan->confirm_name, "%s", c->name);
     }
     /* DELETE would also hide the partitions that were left out. */
     json_auto_t *body =

@@ -42,7 +42,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
             advice_add(plan->notice, " List them first with `barnabas group describe-topology %s`.",
                        ADVICE_NAME(g->group));
         }
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->group);
+        text_format(plan->confirm_name, "%s", spec->group);
     }
     return true;
 }

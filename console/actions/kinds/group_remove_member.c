@@ -63,8 +63,7 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
     } else {
         PLAN_ALLOW(plan, "The group will rebalance. A consumer that is still running joins "
                          "again, and may process its uncommitted records twice.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-                 removes_all ? spec->group : "");
+        text_format(plan->confirm_name, "%s", removes_all ? spec->group : "");
     }
     return true;
 }

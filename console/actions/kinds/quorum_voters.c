@@ -148,7 +148,7 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
                    voter->node == m->quorum.leader
                        ? "This node is the leader, so the others will elect a new one. "
                        : "");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%d", (int)spec->broker);
+        text_format(plan->confirm_name, "%d", (int)spec->broker);
     }
 }
 

@@ -188,7 +188,7 @@ static void plan_range(struct action_plan *plan, const struct model *m,
     copy->topic = arena_strdup(&plan->arena, range->topic);
     row->data = copy;
     row->topic_id = p->topic->id;
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", row->topic);
+    text_format(plan->confirm_name, "%s", row->topic);
     plan->possible = plan->needs_verification = true;
     plan->irreversible = "skipped records cannot be restored";
 }

@@ -33,8 +33,7 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-             plan->possible ? spec->topic : "");
+    text_format(plan->confirm_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }
 

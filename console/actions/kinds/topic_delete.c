@@ -68,8 +68,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         plan->irreversible = is_known ? "deleted records cannot be restored"
                                       : "the console cannot tell whether the records are held";
     }
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-             plan->possible ? spec->topic : "");
+    text_format(plan->confirm_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }
 
@@ -121,7 +120,7 @@ static void review_undelete(struct action_plan *plan, const struct action_spec *
     const char *name = plan->rows->topic;
     if (model_find_topic(m, name) != NULL) {
         plan->possible = spec->recovery.replaces;
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
+        text_format(plan->confirm_name, "%s", name);
         PLAN_NOTE(plan, "Another topic has taken the name. %s",
                   plan->possible ? "It will be deleted."
                                  : "To delete it, use `topic undelete` with --replace.");
@@ -170,7 +169,7 @@ static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
     }
     if (purges) {
         text_add(plan->notice, "The records will be erased permanently, also in remote storage.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->topic);
+        text_format(plan->confirm_name, "%s", spec->topic);
     }
     err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list-deleted`",
             spec->topic);

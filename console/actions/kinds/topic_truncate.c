@@ -136,7 +136,7 @@ static void conclude(struct action_plan *plan, const char *confirm_name)
         PLAN_DETAIL(plan, "records", "up to %s deleted", TEXT_COUNT(total));
         PLAN_ALLOW(plan, "The records will be deleted permanently, even if a consumer has "
                          "not read them.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", confirm_name);
+        text_format(plan->confirm_name, "%s", confirm_name);
     }
 }
 

@@ -116,7 +116,7 @@ static void add_warnings(struct action_plan *plan, bool upgrades)
         text_add(plan->notice, "Clients that depend on the current levels will fail.");
     }
     if (!upgrades || plan->irreversible != NULL) {
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+        text_format(plan->confirm_name, "cluster");
     }
 }
 

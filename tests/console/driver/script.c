@@ -84,6 +84,17 @@ static enum script_state do_size(struct script *s, const char *args)
     return SCRIPT_RUNNING;
 }
 
+static int find_key(const char *name)
+{
+    for (int key = 1; key < KEY_CODE_UNKNOWN;
+         key = key == KEY_CODE_BACKSPACE ? KEY_CODE_FIRST_NAMED : key + 1) {
+        if (strcmp(keys_name(key, (char[16]){""}), name) == 0) {
+            return key;
+        }
+    }
+    return 0;
+}
+
 /* Parses the first word of `args` as a key name, such as "Enter", and returns its key code, or 0 if
  * it is unknown. *size receives the number of bytes consumed, including trailing spaces. */
 static int next_key(const char *args, size_t *size)
@@ -91,7 +102,7 @@ static int next_key(const char *args, size_t *size)
     char word[16];
     *size = strcspn(args, " ");
     snprintf(word, sizeof word, "%.*s", (int)*size, args);
-    int key = *size < sizeof word ? keys_parse_name(word) : 0;
+    int key = *size < sizeof word ? find_key(word) : 0;
     *size += strspn(args + *size, " ");
     return key;
 }

@@ -102,8 +102,9 @@ static void test_masks_whole_message_with_too_many_secrets(UNUSED void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_masks_values),
-                                       cmocka_unit_test(test_classifies_settings),
-                                       cmocka_unit_test(test_scrubs_messages)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_masks_values), cmocka_unit_test(test_classifies_settings),
+        cmocka_unit_test(test_scrubs_messages),
+        cmocka_unit_test(test_masks_whole_message_with_too_many_secrets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
