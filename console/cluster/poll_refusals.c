@@ -12,7 +12,10 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
 
-enum { MIN_PAUSE_MS = 10000, MAX_PAUSE_MS = 600000, PROMPT_CLOSE_MS = 2000, MAX_REPEATS = 2 };
+enum { MIN_PAUSE_MS = 10000, MAX_PAUSE_MS = 600000, PROMPT_CLOSE_MS = 2000 };
+/* Each forbidden API can close the connection in turn. A close fails a request twice: in flight,
+ * and again while it waits for the next connection. */
+enum { MAX_REPEATS = 2 * REFUSABLE_APIS };
 
 /* Returns NULL for a request that providers do not forbid. */
 static struct refusal *find_refusal(const struct call *c)

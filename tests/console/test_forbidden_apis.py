@@ -1,4 +1,5 @@
 """A provider forbids log directories, the quorum, reassignments and broker configs, in each of the ways that it can."""
+import concurrent.futures
 import contextlib
 import shlex
 import tempfile
@@ -46,6 +47,11 @@ class ForbiddenApis(unittest.TestCase):
                         self.assertRegex(done.stdout + done.stderr, cause + '|DescribeConfigs.*(INVALID_REQUEST|UNSUPPORTED_VERSION)')
                         self.assertNotEqual(done.returncode, 0)
                 self.assertNotIn('AlterPartitionReassignments', mock.counts())
+
+    def test_other_requests_survive_several_closed_connections(self):
+        """The number of closes depends on the timing of the requests, which concurrent consoles vary."""
+        with provider({'cut': True}) as mock, concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda _: self.run_command(mock, 'topic list --sample 0', 0), range(32)))
 
     def test_a_real_problem_is_still_reported(self):
         with provider({'cut': True}, lagging=[{'broker': 2, 'records': 50, 'out_of_sync': True}]) as mock:
