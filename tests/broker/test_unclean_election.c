@@ -124,15 +124,15 @@ static void count_discarded(void *ctx, const char *path, const uint8_t *data, si
     }
 }
 
-static void test_last_in_sync_dies(void **state)
+static void lose_last_in_sync(int64_t idle_ms)
 {
-    (void)state;
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     create_topic(t);
     brokers_produce(t, "u", COMMON);
     brokers_kill(t, 2);
     brokers_await_isr(t, 3, "u", 1);
     brokers_produce(t, "u", LOST);
+    brokers_run(t, idle_ms);
     int32_t epoch = brokers_partition(t, 3, "u")->leader_epoch;
     brokers_kill(t, 1);
     brokers_start(t, 2);
@@ -180,6 +180,15 @@ static void test_last_in_sync_dies(void **state)
     sim_disk_walk(brokers_get(t, 1)->node, "/data", count_discarded, &discarded);
     assert_int_equal(discarded, LOST);
     three_brokers_free(t);
+}
+
+static void test_last_in_sync_dies(void **state)
+{
+    (void)state;
+    lose_last_in_sync(0);
+    /* After a checkpoint, the old leader must truncate below the high watermark that it recovers.
+     */
+    lose_last_in_sync(70000);
 }
 
 int main(void)
