@@ -208,7 +208,8 @@ class Soak(faults.Namespaces):
                   'share group': lambda: features.check_share_group(self.read_all()), 'compaction': features.check_compaction,
                   'tiering': features.check_tiering, 'monitoring': features.check_monitoring,
                   'self-healing': self.recovery.check_self_healing, 'undelete': self.recovery.check_undelete,
-                  'backups': self.recovery.check_backups, 'logs': lambda: self.assertFalse(self.errors()[:20])}
+                  'backups': self.recovery.check_backups, 'restores': self.recovery.check_rehearsed_restores,
+                  'logs': lambda: self.assertFalse(self.errors()[:20])}
         for name, check in checks.items():
             with self.subTest(name):  # One failure must not hide the other results of a long run.
                 check()

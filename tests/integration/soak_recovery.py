@@ -53,7 +53,9 @@ class Recovery:
     def restore(self, topic):
         """Returns the records of the topic's backup."""
         copy = 'restored-' + topic
-        self.run('backup restore %s --as %s --no-groups remote.backup.target.ms=-1 deleted.topic.retention.ms=0 retention.ms=-1' % (topic, copy))
+        # The original can exceed retention.bytes, because its overlapping remote segments are not counted. The copy must keep those records.
+        self.run('backup restore %s --as %s --no-groups remote.backup.target.ms=-1 deleted.topic.retention.ms=0 retention.ms=-1 '
+                 'retention.bytes=-1' % (topic, copy))
         records = self.read(copy)
         self.run('topic delete %s --confirm %s' % (copy, copy))
         return records
@@ -84,6 +86,9 @@ class Recovery:
             # The original is read last, because retention and compaction go on removing its records.
             restored = self.restore(topic)
             self.features.assert_none('records that the backup of %s lacks' % topic, {row[:3] for row in self.read(topic) - restored if row[3] != 'NULL'})
+        print('backups: %d topics are complete' % len(BACKED_UP))
+
+    def check_rehearsed_restores(self):
         seen = self.features.audited('ledger')
         for restored in self.restored_ledgers:
             for partition in map(str, range(PARTITIONS)):
@@ -91,4 +96,4 @@ class Recovery:
                 self.test.assertTrue(offsets, 'a restored partition is empty')
                 self.features.assert_none('differences between a restore and the committed records', {row for row in restored if row[0] == partition} ^
                                           {row for row in seen if row[0] == partition and offsets[0] <= int(row[1]) <= offsets[-1]})
-        print('backups: %d restores match' % (len(self.restored_ledgers) + len(BACKED_UP)))
+        print('restores: %d match the committed records' % len(self.restored_ledgers))
