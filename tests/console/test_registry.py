@@ -279,7 +279,8 @@ class Limits(RegistryTest):
             console.press(b'I')
             console.expect(b's0001')
             times = []
-            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 7 + ((b'/S777', b'10 of'),) + ((b'7', b'7'), (b'\x7f', b's7779')) * 8:
+            search = (b'/', b'/'), (b'S', b'S'), (b'7', b'7'), (b'7', b'7'), (b'7', b'7')
+            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 7 + search + ((b'7', b'7'), (b'\x7f', b's7779')) * 8:
                 while console.read(0.01):
                     pass
                 console.press(key)
@@ -287,9 +288,9 @@ class Limits(RegistryTest):
             console.press(b'\r')
             self.assertEqual(console.quit(), 0)
         times.sort()
-        print('10,000 subjects, from key press to repaint: median %.1f ms, slowest %.1f ms' % (times[15] * 1e3, times[-1] * 1e3))
+        print('10,000 subjects, from key press to repaint: median %.1f ms, slowest %.1f ms' % (times[len(times) // 2] * 1e3, times[-1] * 1e3))
         if CHECK_TIMES:
-            self.assertLess(times[-4], 0.05)
+            self.assertLess(times[-1], 0.05)
 
 
 if __name__ == '__main__':
