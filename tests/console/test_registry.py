@@ -273,6 +273,7 @@ class Limits(RegistryTest):
         self.assertRegex(last, 's9999-value +AVRO')
         self.assertIn('versions of s9999-value', text)
         self.assertLess(len(set(self.mock.requests)), 200)
+        self.assertRegex(self.screens('I', '/S777')[-1], r'\b10 of')
         self.mock.faults['GET /subjects/s9'] = 'silent'
         with Console(self.servers.bootstrap, '--schema-registry', self.url, '--timeout', '600') as console:
             console.expect(b'overview')

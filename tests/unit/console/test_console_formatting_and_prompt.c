@@ -129,6 +129,11 @@ static void test_key_table_is_valid(void **state)
         assert_true(strlen(table[i].help) <= 64);
         for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
             assert_string_not_equal(keys_name(table[i].keys[k], name), "");
+            for (int other = 1; other < KEY_CODE_UNKNOWN;
+                 other = other == KEY_CODE_BACKSPACE ? KEY_CODE_FIRST_NAMED : other + 1) {
+                assert_int_equal(strcmp(keys_name(other, (char[16]){""}), name) == 0,
+                                 other == table[i].keys[k]);
+            }
         }
     }
 }
