@@ -72,7 +72,7 @@ static const char *assigned_secret(const char *text, const char *at, size_t *siz
 /* Returns the first secret inside `text` and sets its size, or returns NULL. */
 static const char *embedded_secret(const char *text, size_t *size)
 {
-    const char *c = text, *end = NULL; /* Adjacent URLs share the search for the last '@'. */
+    const char *c = text, *end = NULL; /* The scan for '@' resumes at `c`, so it stays linear. */
     for (const char *at = text; (at = strpbrk(at, "=:$")) != NULL; at++) {
         const char *secret = NULL;
         bool is_oracle = starts_with(at, ":thin:"); /* As in jdbc:oracle:thin:USER/SECRET@HOST. */

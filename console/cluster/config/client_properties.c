@@ -178,7 +178,7 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
     if (value == NULL) {
         return ERR_INVALID;
     }
-    struct jaas jaas; /* The login reports a syntax error. */
+    struct jaas jaas; /* read_login() reports any syntax error later. */
     if (str_equal(name, "sasl.jaas.config") && jaas_read(value, &jaas, NULL) == ERR_NONE) {
         FOR_EACH(o, jaas.options, jaas.count) {
             if (iam_login_ignores_option(o->name)) {
