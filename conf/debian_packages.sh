@@ -57,7 +57,7 @@ packages_need() {
     fi
 }
 
-# packages_unpack_kerberos: unpacks the KDC and its tools for tests/integration/kdc_fixture.py. They are not installed,
+# packages_unpack_kerberos: unpacks the KDC and its tools for tests/support/kdc_fixture.py. They are not installed,
 # because that would enable two services and write /etc/krb5.conf. On failure, returns 2.
 packages_unpack_kerberos() {
     local version dir work package status=0

@@ -12,13 +12,12 @@ import sys
 import time
 from pathlib import Path
 
-import terminal_svg
+from console.docs import terminal_svg
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'tests/console'), str(ROOT / 'tests/integration')]
-from cluster_fixture import BARNABAS, Cluster
-from tmux_driver import Terminal
-
 COLUMNS, ROWS = 100, 27
 TOPICS = {'page-views': 6, 'orders': 6, 'payments': 3, 'stock': 3, 'invoices': 1}
 

@@ -11,17 +11,14 @@ import math
 import os
 import shutil
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-import terminal_svg
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'tests/console'))
-from realistic_cluster_fixture import GROUPS, HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
-from cluster_fixture import BARNABAS
-from mock_connect import SINK, SOURCE, MockConnect
-from tmux_driver import Terminal
+from console.docs import terminal_svg
+from tests.support.mock_connect import SINK, SOURCE, MockConnect
+from tests.support.programs import BARNABAS
+from tests.support.realistic_cluster_fixture import GROUPS, HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
+from tests.support.tmux_driver import Terminal
 
 # The name, size and extra environment of each terminal.
 TERMINALS = [('80x24', 80, 24, []), ('132x38', 132, 38, []), ('200x50', 200, 50, []),

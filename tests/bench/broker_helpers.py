@@ -10,10 +10,9 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-import kafka_client as admin  # noqa: E402
-from cluster_fixture import read  # noqa: E402
-from record_batch_builder import batch  # noqa: E402, F401
+from tests.support import kafka_client as admin
+from tests.support.cluster import read
+from tests.support.record_batch_builder import batch
 
 
 def free_port():

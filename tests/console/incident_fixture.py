@@ -3,14 +3,13 @@ import os
 import re
 import struct
 import subprocess
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from cluster_fixture import BARNABAS, wait_for
-from kafka_client import Conn, text
-from tmux_driver import Terminal
+from tests.support.cluster import wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 EXIT_STATUS = {'notice': 0, 'warning': 1, 'critical': 2}
 OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP = 8, 10, 11, 14

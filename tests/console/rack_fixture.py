@@ -3,8 +3,9 @@ import json
 import os
 import subprocess
 
-import apache_kafka_fixture
-import cluster_fixture
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
 
 IS_KAFKA = bool(apache_kafka_fixture.JARS)
 FULL = bool(os.environ.get('ALL_VARIANTS'))
@@ -13,7 +14,7 @@ COMBINED, BROKER, CONTROLLER = 'broker,controller', 'broker', 'controller'
 
 def start(test, layout, *settings):
     """Starts a node for each (roles, rack) in `layout`, with ids from 1. The cluster ends with the test."""
-    cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else cluster_fixture.Cluster)(len(layout), *settings)
+    cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else Cluster)(len(layout), *settings)
     test.addCleanup(cluster.close)
     nodes = list(zip(cluster.brokers, layout))
     voters = ','.join('%d@%s' % (node.node_id, node.controller_address) for node, (roles, _) in nodes if roles != BROKER)
@@ -28,13 +29,13 @@ def start(test, layout, *settings):
 
 def spawn(cluster, *args):
     """Starts the console. Its output is in one pipe."""
-    return subprocess.Popen([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
+    return subprocess.Popen([BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
 
 
 def run(cluster, *args, status=0):
     """Runs the console, and returns its JSON document if it prints one, and otherwise all its output."""
-    done = subprocess.run([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
+    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=1200)
     if done.returncode != status:
         raise AssertionError('barnabas %s: exit status %d\n%s%s' % (' '.join(args), done.returncode, done.stdout, done.stderr))

@@ -3,13 +3,12 @@ import json
 import os
 import struct
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-import cluster_fixture
-import kafka_client
+from tests.support import kafka_client
+from tests.support.cluster import read, wait_for
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER
 
 
 class RecordsTest(unittest.TestCase):
@@ -21,14 +20,14 @@ class RecordsTest(unittest.TestCase):
         self.home = home.name
         self.topic = self.id().split('.test_')[-1][:16]
         self.env = dict(os.environ, XDG_STATE_HOME=self.home, XDG_CONFIG_HOME=self.home, LC_ALL='C.UTF-8')
-        self.command = [os.path.abspath(cluster_fixture.BARNABAS), '-b', self.servers.bootstrap, '--timeout', '30']
+        self.command = [os.path.abspath(BARNABAS), '-b', self.servers.bootstrap, '--timeout', '30']
 
     def create(self, partitions=1, replicas=1, configs=()):
         with kafka_client.Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic(self.topic, partitions, replicas, configs), 0)
         for broker in self.servers.brokers:
             with kafka_client.Conn(broker.address) as conn:
-                cluster_fixture.wait_for('the topic', lambda: (self.topic, 0) in conn.leaders())
+                wait_for('the topic', lambda: (self.topic, 0) in conn.leaders())
 
     def leader(self, partition=0):
         with kafka_client.Conn(self.servers.brokers[0].address) as conn:
@@ -74,5 +73,5 @@ class RecordsTest(unittest.TestCase):
         with open(self.home + '/script', 'w') as file:
             for i, step in enumerate(steps):
                 file.write(('type %s\nkeys Enter\n' if step[0] in ':/' else 'keys %s\n') % step + 'save-screen %d\n' % i)
-        self.barnabas('--no-history', '--script', 'script', program=cluster_fixture.CONSOLE_DRIVER)
-        return [cluster_fixture.read('%s/%d' % (self.home, i)) for i in range(len(steps))]
+        self.barnabas('--no-history', '--script', 'script', program=CONSOLE_DRIVER)
+        return [read('%s/%d' % (self.home, i)) for i in range(len(steps))]

@@ -11,16 +11,18 @@ import subprocess
 import time
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
-from secure_cluster_fixture import format_node
-from tmux_driver import Terminal
-from workload_fixture import by_topic, read_by_topic
+import tests.support.cluster
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import read
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch_of
+from tests.support.secure_cluster_fixture import format_node
+from tests.support.tmux_driver import Terminal
+from tests.support.workload_fixture import by_topic, read_by_topic
 
 IS_KAFKA = bool(apache_kafka_fixture.JARS)
-Cluster = apache_kafka_fixture.ApacheCluster if IS_KAFKA else cluster_fixture.Cluster
+Cluster = apache_kafka_fixture.ApacheCluster if IS_KAFKA else tests.support.cluster.Cluster
 LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, EARLIEST = 2, 8, 9, -2
 
 
@@ -38,7 +40,7 @@ class AdminTest(unittest.TestCase):
 
     def barnabas(self, *args, status=0):
         """Runs a command, checks its exit status, and returns all its output."""
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.cluster.bootstrap, *args], capture_output=True, text=True,
+        done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, *args], capture_output=True, text=True,
                               timeout=120, env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout if '--format' in args else done.stdout + done.stderr
@@ -155,7 +157,7 @@ class Configs(AdminTest):
         key = 'listener.name.plaintext.ssl.keystore.password'
         output = self.barnabas('broker', 'alter-config', '1', key + '=hunter2')
         self.assertIn(key + ' = (hidden)', output)
-        journal = [cluster_fixture.read(path) for path in glob.glob(self.cluster.root + '/**/*.jsonl', recursive=True)]
+        journal = [read(path) for path in glob.glob(self.cluster.root + '/**/*.jsonl', recursive=True)]
         self.assertIn(key, ''.join(journal))
         self.assertNotIn('hunter2', output + ''.join(journal))
         self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1))
@@ -283,7 +285,7 @@ class Voters(AdminTest):
 
 class Prompt(AdminTest):
     def setUp(self):
-        self.terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.cluster.root, os.path.abspath(cluster_fixture.BARNABAS),
+        self.terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.cluster.root, os.path.abspath(BARNABAS),
                                                                      self.cluster.bootstrap), columns=130)
         self.addCleanup(self.terminal.close)
 

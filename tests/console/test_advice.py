@@ -4,11 +4,12 @@ import re
 import subprocess
 import unittest
 
-import rack_fixture
-from cluster_fixture import BARNABAS, Cluster, need
-from incident_fixture import IncidentTest, advised_commands, run_in_shell
-from secure_cluster_fixture import format_node
-from tmux_driver import Terminal
+from tests.console import rack_fixture
+from tests.console.incident_fixture import IncidentTest, advised_commands, run_in_shell
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
+from tests.support.secure_cluster_fixture import format_node
+from tests.support.tmux_driver import Terminal
 
 TOPIC = 'prod.eu-west-1.payments.invoice-line-item-created.v2'
 

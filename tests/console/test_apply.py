@@ -8,10 +8,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from apache_kafka_fixture import JARS, ApacheBroker
-from cluster_fixture import BARNABAS, Broker, free_ports, need
-from sasl_clients import PLAIN_MODULE
-from tmux_driver import STATE, Terminal
+from tests.support.apache_kafka_fixture import JARS, ApacheBroker
+from tests.support.cluster import Broker, free_ports
+from tests.support.programs import BARNABAS, need
+from tests.support.sasl_clients import PLAIN_MODULE
+from tests.support.tmux_driver import STATE, Terminal
 
 FILE = Path(STATE.name, 'f.yaml')
 AUTHORIZER = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS']

@@ -3,21 +3,19 @@ import contextlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'integration'))
-import guide_steps
-import socks_proxy
-import test_dropped_responses
-from backup_fixture import TARGET, TIERED, BackupCluster
-from cluster_fixture import BARNABAS, need
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
-from test_ui_with_faulty_cluster import Mock
+from tests.console import socks_proxy
+from tests.console.test_ui_with_faulty_cluster import Mock
+from tests.integration import test_dropped_responses
+from tests.support import guide_steps
+from tests.support.backup_fixture import TARGET, TIERED, BackupCluster
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS, need
+from tests.support.record_batch_builder import batch_of
 
 AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
 DESCRIBE_BACKUP, RESTORE_TOPIC = 20005, 20006

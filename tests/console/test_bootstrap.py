@@ -5,11 +5,10 @@ Nothing is timed: there are so many silent addresses that trying them one after 
 import os
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-import cluster_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
 
 SILENT = ['127.0.1.%d' % number for number in range(1, 81)]
 LIVE = '127.0.1.200'  # getaddrinfo() would sort 127.0.0.1 first.
@@ -17,7 +16,7 @@ LIVE = '127.0.1.200'  # getaddrinfo() would sort 127.0.0.1 first.
 
 class SilentAddresses(unittest.TestCase):
     def setUp(self):
-        self.servers = cluster_fixture.Cluster(1)
+        self.servers = Cluster(1)
         self.addCleanup(self.servers.close)
         broker = self.servers.broker(1)
         broker.settings = [setting.replace('PLAINTEXT://127.0.0.1', 'PLAINTEXT://' + LIVE) for setting in broker.settings]
@@ -30,7 +29,7 @@ class SilentAddresses(unittest.TestCase):
 
     def create_topic(self, hosts, prefix=()):
         bootstrap = ','.join('%s:%d' % (host, self.port) for host in hosts)
-        done = subprocess.run([*prefix, cluster_fixture.BARNABAS, '-b', bootstrap, '--timeout', '60', 'topic', 'create', 'orders'],
+        done = subprocess.run([*prefix, BARNABAS, '-b', bootstrap, '--timeout', '60', 'topic', 'create', 'orders'],
                               capture_output=True, text=True, env=dict(os.environ, XDG_STATE_HOME=self.servers.root))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
@@ -48,5 +47,5 @@ class SilentAddresses(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('unshare')
+    need('unshare')
     unittest.main()

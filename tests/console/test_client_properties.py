@@ -10,10 +10,11 @@ import time
 import unittest
 from collections import namedtuple
 
-from apache_kafka_fixture import JARS, java
-from certificates import Authority, openssl
-from cluster_fixture import BARNABAS, read
-from login_stand_ins import Broker, TokenEndpoint, make_token, server_context
+from tests.console.login_stand_ins import Broker, TokenEndpoint, make_token, server_context
+from tests.support.apache_kafka_fixture import JARS, java
+from tests.support.certificates import Authority, openssl
+from tests.support.cluster import read
+from tests.support.programs import BARNABAS
 
 os.umask(0o077)  # The console warns about secret files that others can read.
 FOLDER = tempfile.TemporaryDirectory(prefix='barnabas-properties.')

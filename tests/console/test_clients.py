@@ -8,9 +8,10 @@ import subprocess
 import threading
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
-from tmux_driver import Terminal
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 IS_KAFKA = bool(apache_kafka_fixture.JARS)
 
@@ -24,7 +25,7 @@ class Clients(unittest.TestCase):
         return process
 
     def setUp(self):
-        self.cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else cluster_fixture.Cluster)(
+        self.cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else Cluster)(
             1 if IS_KAFKA else 2, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1',
             'group.initial.rebalance.delay.ms=0')
         self.addCleanup(self.cluster.close)
@@ -42,7 +43,7 @@ class Clients(unittest.TestCase):
         self.addCleanup(stop.set)
 
     def test_from_a_partition_to_a_quota(self):
-        terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.cluster.bootstrap), 132, 38)
+        terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 132, 38)
         self.addCleanup(terminal.close)
         terminal.expect('orders')
         terminal.keys(':topic orders', 'Enter', 'g', 'Enter')
@@ -88,5 +89,5 @@ class Clients(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('tmux', 'kcat')
+    need('tmux', 'kcat')
     unittest.main()

@@ -16,10 +16,10 @@ import threading
 import unittest
 from pathlib import Path
 
-import rack_fixture
-from rack_fixture import BROKER, COMBINED, CONTROLLER, FULL, IS_KAFKA, run
-import cluster_fixture
-from cluster_fixture import wait_for
+from tests.console import rack_fixture
+from tests.console.rack_fixture import BROKER, COMBINED, CONTROLLER, FULL, IS_KAFKA, run
+from tests.support.cluster import free_ports, wait_for
+from tests.support.programs import BARNABAS, need
 
 PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/release/tests/integration/sequence_producer')
 # Setting the session timeout turns off fast failure detection, which would move the leaders of a briefly delayed broker.
@@ -123,7 +123,7 @@ class Restart(unittest.TestCase):
 
     def in_maintenance(self):
         def report():
-            output = subprocess.run([cluster_fixture.BARNABAS, '-b', self.cluster.bootstrap, 'healing', 'describe', '--format', 'json'], capture_output=True)
+            output = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, 'healing', 'describe', '--format', 'json'], capture_output=True)
             return output.returncode == 0 and json.loads(output.stdout)
         return [mark['broker'] for mark in self.cluster.until('an active controller', report, 120)['maintenance']]
 
@@ -191,7 +191,7 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.restarted, [5, *sorted({1, 2, 3} - {active}), active])
         self.assertTrue(all(node['verified'] for node in result['nodes']))
         self.on_command = lambda node_id: 0
-        unreachable = '%s=127.0.0.1:%d' % (self.cluster.broker(1).controller_address, cluster_fixture.free_ports(1)[0])
+        unreachable = '%s=127.0.0.1:%d' % (self.cluster.broker(1).controller_address, free_ports(1)[0])
         self.assertIn('1 controller could not be verified', run(self.cluster, *self.command, '--broker', '1', '--map', unreachable))
         traffic.verify()
 
@@ -287,5 +287,5 @@ class Restart(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

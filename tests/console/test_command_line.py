@@ -9,14 +9,15 @@ import subprocess
 import tempfile
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.programs import BARNABAS, BARNABASD, CONSOLE_DRIVER
 
 
 class CommandLine(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         cls.cluster = kind(1, 'num.partitions=2', 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
                            'group.initial.rebalance.delay.ms=0').start()
         cls.addClassCleanup(cls.cluster.close)
@@ -27,7 +28,7 @@ class CommandLine(unittest.TestCase):
         self.home = self.enterContext(tempfile.TemporaryDirectory())
         self.env = dict(os.environ, XDG_CONFIG_HOME=self.home, XDG_STATE_HOME=self.home)
 
-    def barnabas(self, line, status=0, program=cluster_fixture.BARNABAS):
+    def barnabas(self, line, status=0, program=BARNABAS):
         done = subprocess.run([program, '-b', 'PLAINTEXT://' + self.cluster.bootstrap, '--timeout', '1m',
                                *line.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self.env)
         self.assertEqual(done.returncode, status, line + '\n' + done.stdout)
@@ -98,7 +99,7 @@ class CommandLine(unittest.TestCase):
     @unittest.skipIf(apache_kafka_fixture.JARS, 'Apache Kafka lacks the settings of barnabasd')
     def test_every_dynamic_setting_of_barnabasd_is_known(self):
         """DescribeConfigs omits barnabasd's own settings until they are set, so the console has a list of them."""
-        settings = subprocess.check_output([cluster_fixture.BARNABASD, '--help=settings'], text=True).split('TOPIC SETTINGS')[0]
+        settings = subprocess.check_output([BARNABASD, '--help=settings'], text=True).split('TOPIC SETTINGS')[0]
         dynamic = re.findall(r'(?m)^(\S+) = (\S+) .*(?:\n +[^\s[].*)*\n +\[implemented, (?:cluster-wide|per-broker)', settings)
         listed = self.barnabas('broker describe-config 1 --format csv')
         unlisted = ['%s=%s' % setting for setting in dynamic if setting[0] + ',' not in listed]
@@ -139,7 +140,7 @@ class CommandLine(unittest.TestCase):
 
     def test_a_context_is_recognized_by_its_cluster_id(self):
         os.mkdir(self.home + '/barnabas')
-        cluster_id = re.search(r'cluster\.id=(.*)', cluster_fixture.read(self.cluster.brokers[0].data + '/meta.properties')).group(1)
+        cluster_id = re.search(r'cluster\.id=(.*)', read(self.cluster.brokers[0].data + '/meta.properties')).group(1)
 
         def configure(*lines):
             with open(self.home + '/barnabas/console.ini', 'w') as file:
@@ -155,8 +156,8 @@ class CommandLine(unittest.TestCase):
                 for command in 'topic create never 1', 'topic produce orders never':
                     self.assertIn(expected, self.barnabas(command, 1))
         configure(*other_address, 'read.only = true')
-        self.barnabas('--script %s/script' % self.home, program=cluster_fixture.CONSOLE_DRIVER)
-        self.assertIn('this console is read-only', cluster_fixture.read(self.home + '/screen'))
+        self.barnabas('--script %s/script' % self.home, program=CONSOLE_DRIVER)
+        self.assertIn('this console is read-only', read(self.home + '/screen'))
         self.assertNotIn('never', self.barnabas('topic list') + self.barnabas('topic consume orders'))
         configure(unreachable, 'cluster.id = another', 'read.only = true')
         self.assertNotIn('cannot check', self.barnabas('topic create allowed 1'))
@@ -166,7 +167,7 @@ class CommandLine(unittest.TestCase):
         # Any use of the context stores its id, which then decides while the context is unreachable.
         configure(*other_address, 'read.only = true')
         shutil.rmtree(self.home + '/barnabas/cluster-ids')
-        subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', '--timeout', '1m', 'topic', 'list'], env=self.env, check=True, capture_output=True)
+        subprocess.run([BARNABAS, '-c', 'prod', '--timeout', '1m', 'topic', 'list'], env=self.env, check=True, capture_output=True)
         configure(unreachable, 'map = prod.invalid:9092=127.0.0.1:1', 'read.only = true')
         self.assertRegex(self.barnabas('topic create never 1', 1), '(?s)its last known id is used.*is read-only')
         with open(self.home + '/barnabas/cluster-ids/prod', 'w') as file:
@@ -175,13 +176,13 @@ class CommandLine(unittest.TestCase):
 
     def complete(self, line):
         script = 'source <("$0" completion bash); COMP_LINE=$1 COMP_POINT=${#1}; _barnabas "$0"; echo "${COMPREPLY[*]}"'
-        return subprocess.check_output(['bash', '-c', script, cluster_fixture.BARNABAS,
+        return subprocess.check_output(['bash', '-c', script, BARNABAS,
                                         'barnabas -b %s %s' % (self.cluster.bootstrap, line)], text=True, env=self.env).strip()
 
     @unittest.skipUnless(shutil.which('zsh'), 'needs zsh')
     def test_zsh_completion_loads_in_an_unconfigured_shell(self):
         script = 'source <("$0" completion zsh); echo $_comps[barnabas]'
-        self.assertEqual(subprocess.check_output(['zsh', '-fc', script, cluster_fixture.BARNABAS], text=True,
+        self.assertEqual(subprocess.check_output(['zsh', '-fc', script, BARNABAS], text=True,
                                                  env=dict(self.env, ZDOTDIR=self.home)), '_barnabas\n')
 
     def test_bash_completion(self):
@@ -192,7 +193,7 @@ class CommandLine(unittest.TestCase):
         # Completion gives the cluster only a second, which a busy machine can miss.
         for line, expected in (('group describe ', 'billing team:audit'), ('group describe team:a', 'audit'),
                                ('partition lead ord', 'orders-0 orders-1'), ('broker drain ', '1')):
-            cluster_fixture.wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
+            wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
 
 
 if __name__ == '__main__':

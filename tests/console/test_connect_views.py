@@ -7,10 +7,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from mock_connect import BROKEN, SINK, SOURCE, MockConnect
-from test_ui_with_faulty_cluster import BARNABAS, Mock, command
-from certificates import Authority
-from tmux_driver import Terminal
+from tests.console.test_ui_with_faulty_cluster import Mock, command
+from tests.support.certificates import Authority
+from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 CAUSE = 'UnknownHostException: db.invalid'
 # A name reveals the first secret, a plug-in's types the next two, and the form of the value the last.

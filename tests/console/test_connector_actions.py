@@ -12,10 +12,10 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../integration'))
-from cluster_fixture import BARNABAS, Broker, need  # noqa: E402
-from mock_connect import BROKEN, SINK, SOURCE, MockConnect  # noqa: E402
-from tmux_driver import Terminal  # noqa: E402
+from tests.support.cluster import Broker
+from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 SECRETS = {'connection.password': 'SECRET1', 'unlock.phrase': 'SECRET2', 'url': 'db://ann:SECRET3@host/a',
            'transforms': 's', 'transforms.s.type': 'shop.Sign', 'transforms.s.salt': 'SECRET4'}

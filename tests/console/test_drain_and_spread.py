@@ -12,10 +12,11 @@ import subprocess
 import time
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
-from test_evacuate_broker import TOPIC, Load
-from tmux_driver import Terminal
+from tests.console.test_evacuate_broker import TOPIC, Load
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 ROUNDS = int(os.environ.get('ROUNDS', 2))
 PARTITIONS = {TOPIC: 14, 'payments': 7, 'empty': 5}
@@ -25,12 +26,12 @@ FILLER = b'x' * 999
 class Reassignment(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         # Small fetches let a throttle take hold before the small partitions have been copied.
-        cls.servers = kind(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', cluster_fixture.ANY_DISK_USAGE,
-                           *cluster_fixture.KAFKA_TIMEOUTS).start()
+        cls.servers = kind(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', ANY_DISK_USAGE,
+                           *KAFKA_TIMEOUTS).start()
         cls.addClassCleanup(cls.servers.close)
-        cls.command = [cluster_fixture.BARNABAS, '-b', cls.servers.bootstrap]
+        cls.command = [BARNABAS, '-b', cls.servers.bootstrap]
         for topic, count in PARTITIONS.items():
             subprocess.run(cls.command + ['topic', 'create', topic, str(count), '3'], check=True, stdout=subprocess.DEVNULL)
             cls.servers.wait_in_sync(topic, count, replicas=3)
@@ -103,7 +104,7 @@ class Reassignment(unittest.TestCase):
         self.assertRegex(preview, r'About \d+ min at the current throttle of 20.0 KiB/s')
         self.assertRegex(progress, r'^barnabas: 0 of \d+ done, 0 B of .*, ETA \d+ min\n')
         resume = shlex.split(re.search('^To resume: barnabas (.*)', preview, re.MULTILINE)[1])
-        subprocess.run([cluster_fixture.BARNABAS, *resume, '--dry-run'], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([BARNABAS, *resume, '--dry-run'], check=True, stdout=subprocess.DEVNULL)
 
         terminal = Terminal(shlex.join(self.command), 80, 24)
         self.addCleanup(terminal.close)
@@ -123,5 +124,5 @@ class Reassignment(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('tmux', 'kcat')
+    need('tmux', 'kcat')
     unittest.main()

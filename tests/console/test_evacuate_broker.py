@@ -10,18 +10,19 @@ import subprocess
 import threading
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
-import socks_proxy
-import test_dropped_responses
-from tmux_driver import STATE, Terminal
+from tests.console import socks_proxy
+from tests.integration import test_dropped_responses
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster, wait_for
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import STATE, Terminal
 
 TOPIC = 'aa-orders'
 # Each broker leads 60 partitions. The console moves 50 leaders at a time, so an evacuation takes two steps.
 PARTITIONS = 180
 SETTINGS = ['num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'offsets.topic.replication.factor=3',
             'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'group.initial.rebalance.delay.ms=0',
-            *cluster_fixture.KAFKA_TIMEOUTS]
+            *KAFKA_TIMEOUTS]
 ALTER_PARTITION_REASSIGNMENTS = 45
 
 
@@ -83,8 +84,8 @@ class FirstBatchProxy(socks_proxy.Proxy):
 class Maintenance(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
-        cls.servers = kind(3, cluster_fixture.ANY_DISK_USAGE, *SETTINGS).start()
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
+        cls.servers = kind(3, ANY_DISK_USAGE, *SETTINGS).start()
         cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
         cls.servers.wait_in_sync(TOPIC, PARTITIONS)
 
@@ -93,7 +94,7 @@ class Maintenance(unittest.TestCase):
         cls.servers.close()
 
     def barnabas(self, *args):
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
+        done = subprocess.run([BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
     def assignments(self):
@@ -161,7 +162,7 @@ class Maintenance(unittest.TestCase):
 
     def test_the_terminal_is_lost_in_the_middle(self):
         before = self.assignments()
-        command = '%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap)
+        command = '%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap)
         proxy = FirstBatchProxy()
         self.addCleanup(proxy.close)
         terminal = Terminal('%s --socks5 %s' % (command, proxy.address))
@@ -172,7 +173,7 @@ class Maintenance(unittest.TestCase):
         terminal.expect('^Evacuate the leaders of broker 1$')
         self.confirm(terminal, '^y: evacuate')
         terminal.expect('^done +50 of 60')
-        cluster_fixture.wait_for('the request of the second batch', lambda: proxy.reassignments == 2)
+        wait_for('the request of the second batch', lambda: proxy.reassignments == 2)
         terminal.close()  # Simulates a dropped SSH connection.
         self.servers.until('the console releases its plan lock', lambda: len(self.plans_locked()) == 0)
         self.expect(lambda: self.leaders().get(1), 10)
@@ -207,10 +208,10 @@ class Maintenance(unittest.TestCase):
         for args, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
             self.assertEqual(self.assignments(), before)
             # Without -c, the console connects to the only cluster that console.ini defines.
-            done = subprocess.run([cluster_fixture.BARNABAS, 'partition', 'elect', *args], capture_output=True, text=True)
+            done = subprocess.run([BARNABAS, 'partition', 'elect', *args], capture_output=True, text=True)
             # The exit code is 0 if no partition needs an election.
             self.assertIn(done.returncode, (wanted, 0), done.stderr)
-            done = subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', 'broker', 'evacuate', '2', *args], capture_output=True, text=True)
+            done = subprocess.run([BARNABAS, '-c', 'prod', 'broker', 'evacuate', '2', *args], capture_output=True, text=True)
             self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
             if wanted == 1:
                 self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
@@ -269,13 +270,13 @@ class Maintenance(unittest.TestCase):
         leaving = sum(1 in replicas for replicas in before.values())
         self.assertGreater(leaving, 0)
         self.done('cluster', 'throttle', '100KiB')  # At this rate the drain would take a minute; the test raises it later.
-        terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
+        terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
         terminal.expect('barnabas overview')
         terminal.keys('8')
         terminal.expect('^barnabas reassignments')
         # The controller would refuse to drain only some partitions, so the console runs the plan.
-        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--standard-apis', '--format', 'json'],
+        drain = subprocess.Popen([BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--standard-apis', '--format', 'json'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         try:
             terminal.expect('^copying; throttled to 100.0 KiB/s')
@@ -306,5 +307,5 @@ class Maintenance(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('tmux', 'kcat')
+    need('tmux', 'kcat')
     unittest.main()

@@ -6,8 +6,9 @@ import tempfile
 import time
 import unittest
 
-from test_ui_with_faulty_cluster import BARNABAS, Mock, command
-from tmux_driver import Terminal
+from tests.console.test_ui_with_faulty_cluster import Mock, command
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 LISTINGS = {'DescribeLogDirs': 'broker list-dirs', 'DescribeQuorum': 'quorum describe', 'ListPartitionReassignments': 'partition list-reassignments'}
 WAYS = {'support': {'absent': True}, 'CLUSTER_AUTHORIZATION_FAILED': {'error': 31}, 'UNSUPPORTED_VERSION': {'error': 35},

@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 import unittest
 
-CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
+from tests.support.programs import CONSOLE_DRIVER
+
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens')
 RUNS = [
     ('tour', '80x24', 'C.UTF-8', ''),

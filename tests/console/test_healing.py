@@ -4,10 +4,11 @@ import signal
 import subprocess
 import unittest
 
-import rack_fixture
-from cluster_fixture import ANY_DISK_USAGE, BARNABAS, need
-from incident_fixture import IncidentTest
-from tmux_driver import Terminal
+from tests.console import rack_fixture
+from tests.console.incident_fixture import IncidentTest
+from tests.support.cluster import ANY_DISK_USAGE
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 
 class Healing(IncidentTest):

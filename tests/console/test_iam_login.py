@@ -9,9 +9,10 @@ import tempfile
 import time
 import unittest
 
-from mock_msk import TOKEN, Gateway, Sts, secret_of
-from test_ui_with_faulty_cluster import BARNABAS, Mock
-from tmux_driver import Terminal
+from tests.console.test_ui_with_faulty_cluster import Mock
+from tests.support.mock_msk import TOKEN, Gateway, Sts, secret_of
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 HOST = 'b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com'
 ROLE = 'arn:aws:iam::123456789012:role/operator'

@@ -13,12 +13,13 @@ import threading
 import time
 import unittest
 
-from incident_fixture import IncidentTest
-import cluster_fixture
-from kafka_client import Conn, text
-from test_disk_full import Disk, in_namespace
-from test_log_dir_failure import TwoDirs
-from workload_fixture import Workload
+import tests.support.cluster
+from tests.console.incident_fixture import IncidentTest
+from tests.integration.test_disk_full import Disk, in_namespace
+from tests.integration.test_log_dir_failure import TwoDirs
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABASD, need
+from tests.support.workload_fixture import Workload
 
 API_VERSIONS, DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 18, 21, 44
 BROKER_RESOURCE = 4
@@ -85,7 +86,7 @@ def follower_slow_in_isr(t):
     workload.add_producer('shop', {('orders', partition): 20 for partition in range(3)}, acks=1, interval_s=0.2)
     yield
     t.expect_output(['cluster', 'check', '--standard-apis'], 1, 'broker 1 is a slow follower')
-    version = subprocess.check_output([cluster_fixture.BARNABASD, '--version'], text=True).split()[1]
+    version = subprocess.check_output([BARNABASD, '--version'], text=True).split()[1]
     brokers = t.cluster.console('brokers', '--sample', '2')
     t.assertEqual({broker['version'] for broker in brokers}, {version})
     t.assertGreater(sum(broker['bytes_in_per_second'] for broker in brokers), 0)
@@ -289,7 +290,7 @@ INCIDENTS = [
 ]
 
 
-class Cluster(cluster_fixture.Cluster):
+class Cluster(tests.support.cluster.Cluster):
     broker_type = TwoDirs
 
 
@@ -314,6 +315,6 @@ class Incidents(Disk, IncidentTest):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('tmux', 'kcat', 'unshare')
+    need('tmux', 'kcat', 'unshare')
     in_namespace()
     unittest.main(argv=sys.argv[:1])

@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-from test_ui_with_faulty_cluster import BARNABAS, Mock, command
+from tests.console.test_ui_with_faulty_cluster import Mock, command
+from tests.support.programs import BARNABAS
 
 OF_GROUP = {'group describe readers', 'group list-members readers', 'group list-tasks readers', 'group describe-topology readers'}
 ALL_LAGS = {'cluster describe', 'topic list', 'group list'}

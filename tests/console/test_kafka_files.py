@@ -9,8 +9,9 @@ import pathlib
 import subprocess
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
 
 
 def entry(topic, partition, **members):
@@ -22,7 +23,7 @@ class Fixture(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         cls.servers = kind(3, 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=2', 'min.insync.replicas=1',
                            'share.coordinator.state.topic.num.partitions=1')
         cls.addClassCleanup(cls.servers.close)
@@ -31,7 +32,7 @@ class Fixture(unittest.TestCase):
         cls.servers.start()
 
     def attempt(self, *args):
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, '--timeout', '60', *args], timeout=300,
+        done = subprocess.run([BARNABAS, '-b', self.servers.bootstrap, '--timeout', '60', *args], timeout=300,
                               capture_output=True, text=True, env=dict(os.environ, XDG_STATE_HOME=self.servers.root))
         self.assertNotIn('Sanitizer', done.stderr)
         return done
@@ -189,5 +190,5 @@ class Files(Fixture):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

@@ -5,9 +5,9 @@ APACHE_KAFKA_JARS must be set.
 import subprocess
 import unittest
 
-from apache_kafka_fixture import ApacheCluster, java
-from cluster_fixture import need
-from incident_fixture import IncidentTest
+from tests.console.incident_fixture import IncidentTest
+from tests.support.apache_kafka_fixture import ApacheCluster, java
+from tests.support.programs import need
 
 
 class Incidents(IncidentTest):

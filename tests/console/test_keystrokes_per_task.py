@@ -9,9 +9,9 @@ import threading
 import time
 import unittest
 
-import apache_kafka_fixture  # Imported because it adds tests/integration to sys.path.
-import cluster_fixture
-from tmux_driver import Terminal
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 INI = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'conf', 'demo', 'broker.ini')
 
@@ -27,7 +27,7 @@ def demo_settings():
 class OperatorTasks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.servers = cluster_fixture.Cluster(3, *demo_settings()).start()
+        cls.servers = Cluster(3, *demo_settings()).start()
         cls.clients = []
         cls.done = threading.Event()
         servers = cls.servers.bootstrap
@@ -64,7 +64,7 @@ class OperatorTasks(unittest.TestCase):
         cls.servers.close()
 
     def setUp(self):
-        self.terminal = Terminal('%s -b %s' % (cluster_fixture.BARNABAS, self.servers.bootstrap), columns=80, rows=24)
+        self.terminal = Terminal('%s -b %s' % (BARNABAS, self.servers.bootstrap), columns=80, rows=24)
         self.terminal.expect('Records/s')
 
     def tearDown(self):

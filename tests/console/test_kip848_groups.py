@@ -8,8 +8,9 @@ import subprocess
 import time
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
 
 TOPIC, GROUP, PARTITIONS = 'orders', 'modern', 4
 
@@ -30,7 +31,7 @@ class Groups(unittest.TestCase):
         self.broker.close()
 
     def barnabas(self, *args, codes=(0, 1)):
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.address, '--timeout', '60', *args], capture_output=True, text=True, timeout=90,
+        done = subprocess.run([BARNABAS, '-b', self.address, '--timeout', '60', *args], capture_output=True, text=True, timeout=90,
                               env={**os.environ, 'XDG_STATE_HOME': self.broker.root, 'XDG_CONFIG_HOME': self.broker.root})
         self.assertIn(done.returncode, codes, done.stderr)
         return done.stdout
@@ -76,9 +77,9 @@ class Groups(unittest.TestCase):
 
 
 class GroupsOnBarnabas(Groups):
-    cluster_type = cluster_fixture.Cluster
+    cluster_type = Cluster
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('java', 'kcat')
+    need('java', 'kcat')
     unittest.main()

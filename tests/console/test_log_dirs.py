@@ -6,9 +6,10 @@ import glob
 import os
 import unittest
 
-import apache_kafka_fixture
-import cluster_fixture
-from tmux_driver import Terminal
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 THROTTLE = 'replica.alter.log.dirs.io.max.bytes.per.second'
 RECORDS = b''.join(b'%0999d\n' % number for number in range(4000))
@@ -16,7 +17,7 @@ RECORDS = b''.join(b'%0999d\n' % number for number in range(4000))
 
 class LogDirs(unittest.TestCase):
     def setUp(self):
-        self.servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster)(1)
+        self.servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster)(1)
         self.addCleanup(self.servers.close)
         broker = self.servers.broker(1)
         self.first, self.second = broker.data, broker.data + '2'
@@ -56,7 +57,7 @@ class LogDirs(unittest.TestCase):
 
     def check_keys(self):
         self.command('broker', 'alter-config', '1', THROTTLE + '=1KiB')
-        terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(cluster_fixture.BARNABAS),
+        terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(BARNABAS),
                                                               self.servers.bootstrap), columns=130)
         self.addCleanup(terminal.close)
         terminal.expect('^ok ')
@@ -79,5 +80,5 @@ class LogDirs(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'tmux')
+    need('kcat', 'tmux')
     unittest.main()

@@ -16,7 +16,7 @@ import threading
 import time
 import unittest
 
-from tmux_driver import STATE, Terminal
+from tests.support.tmux_driver import STATE, Terminal
 
 CONSOLE = '%s --mock %s' % (os.environ['CONSOLE_DRIVER'], os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens', 'cluster.json'))
 INI = os.path.join(STATE.name, 'config', 'barnabas', 'console.ini')

@@ -8,12 +8,13 @@ import signal
 import subprocess
 import unittest
 
-from apache_kafka_fixture import JARS
-from cluster_fixture import BARNABAS, need, parse_listing, view_command, wait_for
-from realistic_cluster_fixture import HOT_PARTITION, TOPICS, RealisticCluster, partitions_of
-from record_batch_builder import batch_of
-from tmux_driver import Terminal
-from workload_fixture import Client
+from tests.support.apache_kafka_fixture import JARS
+from tests.support.cluster import parse_listing, view_command, wait_for
+from tests.support.programs import BARNABAS, need
+from tests.support.realistic_cluster_fixture import HOT_PARTITION, TOPICS, RealisticCluster, partitions_of
+from tests.support.record_batch_builder import batch_of
+from tests.support.tmux_driver import Terminal
+from tests.support.workload_fixture import Client
 
 # None of these views shows a group or a partition.
 VIEWS = {'6': 'quorum', '2': 'brokers', '9': 'configs', '0': 'log-dirs'}

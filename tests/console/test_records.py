@@ -11,12 +11,11 @@ import subprocess
 import threading
 import unittest
 
-from records_fixture import RecordsTest
-import apache_kafka_fixture
-import cluster_fixture
-import kafka_client
-import tmux_driver
-from record_batch_builder import batch_of, crc32c
+from tests.console.records_fixture import RecordsTest
+from tests.support import apache_kafka_fixture, kafka_client, tmux_driver
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.programs import BARNABAS, need
+from tests.support.record_batch_builder import batch_of, crc32c
 
 # ORDER_BYTES is ORDER as written by the DatumWriter of Apache Avro for Python 1.11.1.
 SCHEMA = {'type': 'record', 'name': 'Order', 'namespace': 'shop', 'fields': [
@@ -55,13 +54,13 @@ class Registry(http.server.BaseHTTPRequestHandler):
 class Records(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         cls.servers = cluster(3, 'offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=100').start()
         cls.addClassCleanup(cls.servers.close)
 
     def append(self, batch):
         with kafka_client.Conn(self.leader().address) as conn:
-            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
+            wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
 
     def test_whole_log_is_searched(self):
         self.create(3)
@@ -109,7 +108,7 @@ class Records(RecordsTest):
         self.produce('--key-separator', ':', 'kept:1', 'replaced:1', 'replaced:2')
         for key in 'replaced', 'last':
             self.produce('-k', key, data=b'x' * 600000)
-        cluster_fixture.wait_for('compaction', lambda: [r['offset'] for r in self.consume()] == [0, 3, 4])
+        wait_for('compaction', lambda: [r['offset'] for r in self.consume()] == [0, 3, 4])
         self.assertEqual(self.consume('--from', '1', '--to', '2'), [])
         for args, offsets in ('--from -3', [0, 3, 4]), ('--from -2', [3, 4]), ('--from -3 --to -1', [0, 3]), ('--to -2', [0]):
             self.assertEqual([r['offset'] for r in self.consume(*args.split())], offsets, args)
@@ -127,7 +126,7 @@ class Records(RecordsTest):
         scan = self.start_blocked_scan()
         producer = self.start('produce')
         print('before', file=producer.stdin, flush=True)
-        cluster_fixture.wait_for('the first record', lambda: self.values('--from', '3000'))
+        wait_for('the first record', lambda: self.values('--from', '3000'))
         self.servers.wait_in_sync(self.topic, 1)
         leader = self.leader()
         leader.kill9()
@@ -157,7 +156,7 @@ class Records(RecordsTest):
         self.addCleanup(leader.start)
         self.assertEqual(self.values('--timeout', '5', status=1), ['readable'])
         self.assertRegex(self.stderr, '(?s)INCOMPLETE.*2 of 3 partitions.*%s-0: not read: ' % self.topic)
-        terminal = tmux_driver.Terminal('%s -b %s --timeout 60' % (cluster_fixture.BARNABAS, self.servers.bootstrap), 80, 24)
+        terminal = tmux_driver.Terminal('%s -b %s --timeout 60' % (BARNABAS, self.servers.bootstrap), 80, 24)
         self.addCleanup(terminal.close)
         terminal.expect('^critical ', 60)
         terminal.keys(':messages ' + self.topic, 'Enter', '/readable', 'Enter')
@@ -186,7 +185,7 @@ class Records(RecordsTest):
                     with kafka_client.Conn(self.servers.broker(node).address) as coordinator:
                         body = kafka_client.text('stuck') + struct.pack('>ihqi', -1, 0, -1, 1) + kafka_client.text(self.topic)
                         return coordinator.request(8, 2, body + struct.pack('>iiqh', 1, 0, 1, 0)).data[-2:] == b'\0\0'
-            cluster_fixture.wait_for('the commit', commit)
+            wait_for('the commit', commit)
         self.assertRegex(self.screens('5', ':group stuck', 'Enter', 'Enter')[-1], '(?s)offset 1, .*poison')
 
     def test_partitioner_matches_java(self):
@@ -229,7 +228,7 @@ class Records(RecordsTest):
         self.assertIn('this cluster is protected', shown[2])
         self.assertIn('Produced 1 record to %s-1 at offset 1' % self.topic, shown[-1])
         self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-e', '-f', '%p|%k|%h|%s\n'), b'1|private key|h=private|private text\n' * 2)
-        text = cluster_fixture.read(audit)
+        text = read(audit)
         self.assertEqual([json.loads(line)['result'] for line in text.splitlines()], [None, 'done'] * 2)
         self.assertNotIn('private', text)
 
@@ -304,7 +303,7 @@ class Records(RecordsTest):
             self.configure(settings)
             self.assertEqual(self.consume('--value', 'SHIPPED', status=1), [])
             self.assertRegex(self.stderr, '(?s)INCOMPLETE.*4 not decoded.*' + remedy)
-        inline = url + 'schema.registry.ssl.truststore.certificates = %s\n' % cluster_fixture.read(pem).replace('\n', ' ')
+        inline = url + 'schema.registry.ssl.truststore.certificates = %s\n' % read(pem).replace('\n', ' ')
         for settings in (inline + 'schema.registry.basic.auth.user.info = alice:secret\nbearer.auth.token =',
                          trusted + 'basic.auth.user.info = alice:secret', trusted + 'bearer.auth.token = token'):
             self.configure(settings)
@@ -338,5 +337,5 @@ class Records(RecordsTest):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'tmux', 'openssl')
+    need('kcat', 'tmux', 'openssl')
     unittest.main()

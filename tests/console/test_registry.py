@@ -10,14 +10,14 @@ import unittest
 import urllib.parse
 import urllib.request
 
-from records_fixture import RecordsTest
-import cluster_fixture
-from mock_registry import APICURIO, KARAPACE, MockRegistry
+from tests.console.mock_registry import APICURIO, KARAPACE, MockRegistry
+from tests.console.records_fixture import RecordsTest
+from tests.console.test_resource_use import CHECK_TIMES, Console
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER
 
 # The module with the pseudo-terminal requires these variables.
-os.environ.update(BARNABAS=cluster_fixture.BARNABAS, CONSOLE_DRIVER=cluster_fixture.CONSOLE_DRIVER, MOCK_CLUSTER='')
-from test_resource_use import CHECK_TIMES, Console
-
+os.environ.update(BARNABAS=BARNABAS, CONSOLE_DRIVER=CONSOLE_DRIVER, MOCK_CLUSTER='')
 REAL_URL = sys.argv[2] if sys.argv[1:2] in (['--apicurio'], ['--karapace']) else None
 MONEY = 'syntax = "proto3";\nmessage Money {\n  int64 cents = 1;\n}\n'
 PRICE = 'syntax = "proto3";\nimport "money.proto";\nmessage Price {\n  Money net = 1;\n}\n'
@@ -30,7 +30,7 @@ def record(**fields):
 
 def setUpModule():
     os.environ['no_proxy'] = '*'
-    RegistryTest.servers = cluster_fixture.Cluster(1).start()
+    RegistryTest.servers = Cluster(1).start()
     unittest.addModuleCleanup(RegistryTest.servers.close)
 
 
@@ -157,7 +157,7 @@ class Karapace(RegistryTest):
         with Console(self.servers.bootstrap, '--schema-registry', self.url, columns=120) as console:
             def see(keys, text):
                 console.press(keys.encode())
-                cluster_fixture.wait_for(text, lambda: os.write(console.fd, b'\x0c') and list(iter(console.read, b'')) and text.encode() in console.output)
+                wait_for(text, lambda: os.write(console.fd, b'\x0c') and list(iter(console.read, b'')) and text.encode() in console.output)
 
             console.expect(b'overview')
             see('3', self.topic)
@@ -165,14 +165,14 @@ class Karapace(RegistryTest):
             see('\r', 'AVRO')
             os.write(console.fd, ('+%s %s\r' % (self.subject, self.file(record(a='int', note='string')))).encode())
             console.expect(b'compatible')
-            cluster_fixture.wait_for('the new version', lambda: list(iter(console.read, b'')) is None or
+            wait_for('the new version', lambda: list(iter(console.read, b'')) is None or
                                      os.write(console.fd, b'y') and len(self.rows('describe', self.subject)) == 2)
             console.expect(b'Done')
             os.write(console.fd, b':')
             see('schema show %s\r' % self.subject, '"note"')
             see('\r', 'from version 1')
             see(':write %s/diff.json\r' % self.home, 'exported')
-            self.assertEqual(json.loads(cluster_fixture.read(self.home + '/diff.json')), self.rows('diff', self.subject))
+            self.assertEqual(json.loads(read(self.home + '/diff.json')), self.rows('diff', self.subject))
             see(':schema check %s %s\r' % (self.subject, self.file(record(a='string'))), 'NOT compatible')
             see(':schema check %s %s\r' % (self.subject, self.file(record(b='int'))), 'is compatible')
             self.assertEqual(console.quit(), 0)

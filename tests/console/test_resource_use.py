@@ -14,8 +14,9 @@ import termios
 import time
 import unittest
 
-from mock_connect import MockConnect
-from test_ui_with_faulty_cluster import BARNABAS, CONSOLE_DRIVER, Mock
+from tests.console.test_ui_with_faulty_cluster import Mock
+from tests.support.mock_connect import MockConnect
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 CHECK_TIMES, SANITIZED = os.environ.get('CHECK_TIMES'), os.environ.get('SANITIZED')

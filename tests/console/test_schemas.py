@@ -11,11 +11,11 @@ import subprocess
 import unittest
 import uuid
 
-from records_fixture import RecordsTest
-import cluster_fixture
-import kafka_client
-from record_batch_builder import batch_of, varint
-from schema_registry_fixture import Registry, reference
+from tests.console.records_fixture import RecordsTest
+from tests.support import kafka_client
+from tests.support.cluster import Cluster, wait_for, write_volume
+from tests.support.record_batch_builder import batch_of, varint
+from tests.support.schema_registry_fixture import Registry, reference
 
 PROTOS = pathlib.Path(__file__).resolve().with_name('schemas')
 # A shop.Order as written by ProtobufSerializer of confluent-kafka 2.16.2, without the schema id.
@@ -51,7 +51,7 @@ def delimited(number, data):
 class Schemas(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cls.servers = cluster_fixture.Cluster(1).start()
+        cls.servers = Cluster(1).start()
         cls.addClassCleanup(cls.servers.close)
 
     def setUp(self):
@@ -64,7 +64,7 @@ class Schemas(RecordsTest):
 
     def append(self, *values, **options):
         with kafka_client.Conn(self.leader().address) as conn:
-            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch_of(values, **options)})[0][0] == 0)
+            wait_for('the append', lambda: conn.produce(self.topic, {0: batch_of(values, **options)})[0][0] == 0)
 
     def add_order(self):
         customer = self.registry.add('common/customer.proto', (PROTOS / 'common/customer.proto').read_text(), 'PROTOBUF')
@@ -191,7 +191,7 @@ class Schemas(RecordsTest):
         self.assertEqual(self.values('--from', '4', '--proto-file', 'set.pb', '--value-message', 'Node'), ['{"id":7}'])
 
     def test_files_in_a_kubernetes_volume(self):
-        cluster_fixture.write_volume(os.path.join(self.home, 'volume'), {
+        write_volume(os.path.join(self.home, 'volume'), {
             'a.proto': 'syntax = "proto3"; import "sub/b.proto"; message A { B b = 1; }',
             'sub/b.proto': 'syntax = "proto3"; message B { int32 id = 1; }'})
         self.append(b'\n\2\x08\7')
@@ -230,9 +230,9 @@ class Schemas(RecordsTest):
         self.append(framed(self.registry.add('node', NODE, 'PROTOBUF'), b'\0'))
         scan = self.start('consume', *self.url)
         pid = pathlib.Path(self.home, 'pid')
-        cluster_fixture.wait_for('protoc', lambda: pid.exists() and pid.read_text())
+        wait_for('protoc', lambda: pid.exists() and pid.read_text())
         limits = pathlib.Path('/proc', pid.read_text().strip(), 'limits')
-        cluster_fixture.wait_for('the limits', lambda: re.search('(?s)cpu time +20 .*file size +16777216 .*address space +1073741824 ', limits.read_text()))
+        wait_for('the limits', lambda: re.search('(?s)cpu time +20 .*file size +16777216 .*address space +1073741824 ', limits.read_text()))
         scan.terminate()
         self.assertIn('INCOMPLETE', scan.communicate()[1])
         self.assertFalse(os.path.exists('/proc/' + pid.read_text().strip()))

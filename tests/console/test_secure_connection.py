@@ -12,9 +12,10 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import apache_kafka_fixture
-import cluster_fixture
-from socks_proxy import Proxy
+from tests.console.socks_proxy import Proxy
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import free_ports, view_command
+from tests.support.programs import BARNABAS, need
 
 os.umask(0o077)  # The console warns about secret files that others can read.
 
@@ -62,7 +63,7 @@ class SecureConnection(unittest.TestCase):
         cls.files = os.path.join(cls.broker.root, 'tls')
         os.mkdir(cls.files)
         subprocess.run([os.environ['TLS_FILES'], cls.files], check=True, capture_output=True)
-        ports = dict(zip(LISTENERS, cluster_fixture.free_ports(len(LISTENERS))))
+        ports = dict(zip(LISTENERS, free_ports(len(LISTENERS))))
         cls.addresses, settings = settings_of(ports, cls.files)
         cls.broker.settings = ['%s=%s' % pair for pair in settings.items()]
         cls.trust = 'ssl.truststore.location=%s/ca.pem' % cls.files
@@ -91,7 +92,7 @@ class SecureConnection(unittest.TestCase):
 
     def run_once(self, listener, *args, view='brokers', seconds=30, **environment):
         """Prints a view and returns (exit code, stdout, stderr)."""
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.addresses.get(listener, listener), *cluster_fixture.view_command(view), '--format', 'json',
+        done = subprocess.run([BARNABAS, '-b', self.addresses.get(listener, listener), *view_command(view), '--format', 'json',
                                '--timeout', str(seconds), *args], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, **environment))
         return done.returncode, done.stdout, done.stderr
@@ -129,7 +130,7 @@ class SecureConnection(unittest.TestCase):
 
     def test_actions_authenticate(self):
         login = '--command-config', self.scram()
-        done = subprocess.run([cluster_fixture.BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.addresses['SCRAM'], '--timeout', '60',
+        done = subprocess.run([BARNABAS, 'topic', 'create', 'orders', '3', '-b', self.addresses['SCRAM'], '--timeout', '60',
                                *login], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, XDG_STATE_HOME=self.broker.root))
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -182,7 +183,7 @@ class SecureConnection(unittest.TestCase):
         code, _, errors = self.run_once('CONTROLLER', view='topics')
         self.assertEqual(code, 3)
         self.assertIn('connected to a controller, which has no topic data; use -b with a broker', errors)
-        done = subprocess.run([cluster_fixture.BARNABAS, 'partition', 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
+        done = subprocess.run([BARNABAS, 'partition', 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)
         self.assertIn('connected to a controller', done.stderr)
@@ -190,7 +191,7 @@ class SecureConnection(unittest.TestCase):
     def test_password_prompt(self):
         child, terminal = pty.fork()
         if child == 0:
-            os.execv(cluster_fixture.BARNABAS, [cluster_fixture.BARNABAS, '-b', self.addresses['SCRAM'], 'quorum', 'describe', '--timeout', '30',
+            os.execv(BARNABAS, [BARNABAS, '-b', self.addresses['SCRAM'], 'quorum', 'describe', '--timeout', '30',
                                         '--command-config', self.scram(password='')])
         message = b''
         while select.select([terminal], [], [], 60)[0]:
@@ -206,5 +207,5 @@ class SecureConnection(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('java')
+    need('java')
     unittest.main()

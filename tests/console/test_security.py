@@ -15,11 +15,12 @@ import time
 import unittest
 from pathlib import Path
 
-from apache_kafka_fixture import JARS, ApacheBroker, java
-from certificates import Authority
-from cluster_fixture import BARNABAS, Broker, free_ports, need, wait_for
-from sasl_clients import AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, SigningKey, key_set
-from tmux_driver import STATE, Terminal
+from tests.support.apache_kafka_fixture import JARS, ApacheBroker, java
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, free_ports, wait_for
+from tests.support.programs import BARNABAS, need
+from tests.support.sasl_clients import AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, SigningKey, key_set
+from tests.support.tmux_driver import STATE, Terminal
 
 
 def write(name, *lines):

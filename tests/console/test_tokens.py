@@ -4,12 +4,11 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../integration'))
-from cluster_fixture import BARNABAS, Broker, free_ports  # noqa: E402
-from sasl_clients import PLAIN_MODULE  # noqa: E402
+from tests.support.cluster import Broker, free_ports
+from tests.support.programs import BARNABAS
+from tests.support.sasl_clients import PLAIN_MODULE
 
 
 class Tokens(unittest.TestCase):

@@ -7,13 +7,13 @@ import struct
 import time
 import unittest
 
-from records_fixture import RecordsTest
-import apache_kafka_fixture
-import cluster_fixture
-import kafka_client
-from record_batch_builder import batch_of
+from tests.console.records_fixture import RecordsTest
+from tests.support import apache_kafka_fixture, kafka_client
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.programs import need
+from tests.support.record_batch_builder import batch_of
 
-CLUSTER = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+CLUSTER = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
 
 
 class Copy(RecordsTest):
@@ -36,7 +36,7 @@ class Copy(RecordsTest):
 
     def append(self, batch):
         with kafka_client.Conn(self.leader().address) as conn:
-            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
+            wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
 
     def follow_advice(self, text, *args, **options):
         return self.barnabas(*shlex.split(text.splitlines()[-1])[1:], *args, **options)
@@ -96,7 +96,7 @@ class Copy(RecordsTest):
         self.destination(7)
         self.fill(1000)
         copy = self.start('copy', self.to, '--rate', '1')
-        cluster_fixture.wait_for('the first record', lambda: self.read(self.to))
+        wait_for('the first record', lambda: self.read(self.to))
         copy.terminate()
         report = copy.communicate()[1]
         self.assertEqual(copy.returncode, 1, report)
@@ -110,7 +110,7 @@ class Copy(RecordsTest):
         self.copy('--jq', '.key', status=1)
         self.copy('--jq', 'select(.key == "late")')
         self.assert_same_order_for_each_key()
-        audit = [json.loads(line)['result'] for line in cluster_fixture.read(self.home + '/barnabas/audit.jsonl').splitlines()]
+        audit = [json.loads(line)['result'] for line in read(self.home + '/barnabas/audit.jsonl').splitlines()]
         self.assertEqual(audit[2:4], [None, 'partial'])
         # The reference is librdkafka's Java-compatible partitioner.
         self.servers.kcat('-P', '-t', self.to, '-K', ':', '-X', 'partitioner=murmur2', data=b''.join(b'k%d:v\n' % i for i in range(50)))
@@ -132,7 +132,7 @@ class Copy(RecordsTest):
         self.assertEqual(result['copied'], len(self.read(self.to)))
         self.assertGreater(result['copied'], 0)
         self.barnabas('topic', 'alter-config', self.to, 'max.message.bytes=100000')
-        cluster_fixture.wait_for('the new limit', lambda: self.start('copy', self.to, '--resume', result['checkpoint']).wait() == 0)
+        wait_for('the new limit', lambda: self.start('copy', self.to, '--resume', result['checkpoint']).wait() == 0)
         self.assert_same_order_for_each_key()
 
     def test_with_leader_crash(self):
@@ -140,7 +140,7 @@ class Copy(RecordsTest):
         self.destination(6, 3)
         self.fill(4000)
         copy = self.start('copy', self.to, '--rate', '2000')
-        cluster_fixture.wait_for('the first record', lambda: self.read(self.to))
+        wait_for('the first record', lambda: self.read(self.to))
         leader = self.leader()
         leader.kill9()
         report = copy.communicate()[1]
@@ -171,7 +171,7 @@ class Copy(RecordsTest):
                     data = conn.request(key, 0, kafka_client.text(self.topic) + body).data
                     if data[error_at:][:2] == b'\0\0':
                         return data
-        return cluster_fixture.wait_for('the coordinator', attempt)
+        return wait_for('the coordinator', attempt)
 
     def test_transactions(self):
         self.create()
@@ -183,10 +183,10 @@ class Copy(RecordsTest):
             batch = batch_of([value], transactional_producer=struct.unpack('>qh', producer))
             body = name + struct.pack('>hii', -1, 30000, 1) + name + struct.pack('>iii', 1, 0, len(batch)) + batch
             with kafka_client.Conn(self.leader().address) as conn:
-                cluster_fixture.wait_for('the append', lambda: conn.request(0, 3, body).data[-22:-20] == b'\0\0')
+                wait_for('the append', lambda: conn.request(0, 3, body).data[-22:-20] == b'\0\0')
             self.produce('plain')
         copy = self.start('copy', self.to)
-        self.assertEqual(cluster_fixture.wait_for('the first record', lambda: self.read(self.to)), [b'plain'])
+        self.assertEqual(wait_for('the first record', lambda: self.read(self.to)), [b'plain'])
         self.call_coordinator(26, producer + b'\1', -2)
         self.assertIn('omitted: 1', copy.communicate()[1])
         self.assertEqual((copy.returncode, self.read(self.to)), (0, [b'plain', b'open', b'plain']))
@@ -222,5 +222,5 @@ class Copy(RecordsTest):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'protoc')
+    need('kcat', 'protoc')
     unittest.main()

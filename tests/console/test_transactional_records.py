@@ -4,15 +4,15 @@ import unittest
 
 from confluent_kafka import Producer
 
-from records_fixture import RecordsTest
-import apache_kafka_fixture
-import cluster_fixture
+from tests.console.records_fixture import RecordsTest
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster, wait_for
 
 
 class Transactions(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         cls.servers = cluster(1, 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
                               'transaction.state.log.num.partitions=1').start()
         cls.addClassCleanup(cls.servers.close)
@@ -31,7 +31,7 @@ class Transactions(RecordsTest):
         return producer
 
     def wait_for_end(self, offset):
-        cluster_fixture.wait_for('the marker', lambda: json.loads(
+        wait_for('the marker', lambda: json.loads(
             self.barnabas('topic', 'tail', self.topic, str(offset), '--format', 'json')))
 
     def test_outcomes(self):

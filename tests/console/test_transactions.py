@@ -6,11 +6,12 @@ import unittest
 
 from confluent_kafka import KafkaException, Producer
 
-from apache_kafka_fixture import JARS, ApacheCluster
-from cluster_fixture import Cluster, need
-from incident_fixture import IncidentTest, sized
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
+from tests.console.incident_fixture import IncidentTest, sized
+from tests.support.apache_kafka_fixture import JARS, ApacheCluster
+from tests.support.cluster import Cluster
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import need
+from tests.support.record_batch_builder import batch_of
 
 CLUSTER = ApacheCluster if JARS else Cluster
 PRODUCE, CONSUMER_GROUP_HEARTBEAT = 0, 68

@@ -7,18 +7,14 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-from tmux_driver import Terminal
+from tests.support.cluster import view_command
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER
+from tests.support.tmux_driver import Terminal
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from cluster_fixture import view_command  # noqa: E402
-
-BARNABAS = os.environ['BARNABAS']
-CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
 MOCK = os.environ['MOCK_CLUSTER']
 SMALL = {
     'brokers': [{'id': 1, 'rack': 'a'}, {'id': 2}, {'id': 3}],

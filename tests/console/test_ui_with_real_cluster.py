@@ -13,9 +13,10 @@ import time
 import unittest
 from pathlib import Path
 
-import apache_kafka_fixture
-import cluster_fixture
-from tmux_driver import Terminal
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS, need
+from tests.support.tmux_driver import Terminal
 
 TOPIC = 'aa-orders'  # The name sorts first, so that this topic is the top row of every list on the screen.
 # Disable automatic leader rebalancing, and fence paused brokers quickly.
@@ -45,7 +46,7 @@ class Writer:
 class ThreeBrokers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         cls.servers = kind(3, *SETTINGS).start()
         cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
         cls.servers.wait_in_sync(TOPIC, 1)
@@ -55,7 +56,7 @@ class ThreeBrokers(unittest.TestCase):
         cls.servers.close()
 
     def setUp(self):
-        self.terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
+        self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
         self.terminal.expect('barnabas overview')
         self.terminal.keys('4', 'g')
         self.terminal.expect('^%s +0 +\\d' % TOPIC)
@@ -141,7 +142,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('e')
         terminal.expect('^y: elect')
         # While the first console waits for confirmation, a second console runs the same election.
-        other = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
+        other = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.servers.bootstrap))
         other.expect('barnabas overview')
         other.keys('4', 'g')
         other.expect('^%s +0 +%d .preferred' % (TOPIC, leader))
@@ -269,14 +270,14 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('Escape')
         terminal.expect('data \\d+s old')
         terminal.keys('q')
-        again = subprocess.run([cluster_fixture.BARNABAS, '--replay', 'last', 'partition', 'list', '--format', 'json'],
+        again = subprocess.run([BARNABAS, '--replay', 'last', 'partition', 'list', '--format', 'json'],
                                capture_output=True, text=True)
         self.assertEqual((again.returncode, again.stderr), (0, ''))
         names = {p['topic'] for p in json.loads(again.stdout)}
         self.assertIn(TOPIC, names)
         # The first poll result is on the screen for only a second, so the test copies all output from the start.
         output = self.enterContext(tempfile.NamedTemporaryFile())
-        replay = Terminal("sh -c 'read line; exec %s cluster replay last'" % cluster_fixture.BARNABAS)
+        replay = Terminal("sh -c 'read line; exec %s cluster replay last'" % BARNABAS)
         replay.tmux('pipe-pane', '-t', 'test', 'cat >> ' + output.name)
         replay.keys('Enter')
         replay.expect('PLAYBACK ')
@@ -305,7 +306,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('e', 'a', 'r', 'l', 'i', 'e', 's', 't', 'Enter')
         terminal.expect('^from earliest to latest')
         terminal.keys('q')
-        once = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'topic', 'tail', TOPIC + ':0', '-1', '--format', 'json'],
+        once = subprocess.run([BARNABAS, '-b', self.servers.bootstrap, 'topic', 'tail', TOPIC + ':0', '-1', '--format', 'json'],
                               capture_output=True, text=True)
         self.assertEqual((once.returncode, once.stderr), (0, ''))
         last = json.loads(once.stdout)[-1]
@@ -317,9 +318,9 @@ class ThreeBrokers(unittest.TestCase):
             with open(home + '/barnabas/console.ini', 'w') as file:
                 file.write('[castle]\nbootstrap.servers = %s\n[far]\nbootstrap.servers = 127.0.0.1:1\n' % self.servers.bootstrap)
             environment = {**os.environ, 'XDG_CONFIG_HOME': home}
-            once = subprocess.run([cluster_fixture.BARNABAS, 'cluster', 'list', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
+            once = subprocess.run([BARNABAS, 'cluster', 'list', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
             self.assertEqual([(c['context'], c['reachable']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
-            other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, cluster_fixture.BARNABAS, self.servers.broker(1).address))
+            other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, BARNABAS, self.servers.broker(1).address))
             other.expect('^Health ')
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning) +\\d+s')
@@ -379,7 +380,7 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual(self.committed(name), [end])
 
     def check(self, *args):
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
+        done = subprocess.run([BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
     def test_a_script_can_check_health(self):
@@ -395,7 +396,7 @@ class ThreeBrokers(unittest.TestCase):
         document = json.loads(self.check('cluster', 'check', '--format', 'json')[1])
         self.assertEqual(document['verdict'], 'warning')
         self.assertIn(('warning', 1), [(r['severity'], r['count']) for r in document['reasons']])
-        waited = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'cluster', 'check', '--wait', '--timeout', '60'],
+        waited = subprocess.Popen([BARNABAS, '-b', self.servers.bootstrap, 'cluster', 'check', '--wait', '--timeout', '60'],
                                   stdout=subprocess.PIPE, text=True)
         other = next(b for b in self.servers.brokers if b.process.poll() is None)
         other.kill9()  # With two of three nodes down, both min ISR and the quorum are lost.
@@ -489,5 +490,5 @@ class ThreeBrokers(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('tmux', 'kcat')
+    need('tmux', 'kcat')
     unittest.main()

@@ -7,9 +7,9 @@ import os
 import re
 import unittest
 
-import rack_fixture
-from cluster_fixture import need
-from rack_fixture import BROKER, CONTROLLER
+from tests.console import rack_fixture
+from tests.console.rack_fixture import BROKER, CONTROLLER
+from tests.support.programs import need
 
 PARTITIONS = int(os.environ.get('PARTITIONS', 6))
 

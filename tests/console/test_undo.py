@@ -15,10 +15,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Callable
 
-from apache_kafka_fixture import JARS, ApacheCluster
-from cluster_fixture import ANY_DISK_USAGE, BARNABAS, Cluster, free_ports, need, wait_for
-from secure_cluster_fixture import format_node
-from tmux_driver import STATE, Terminal
+from tests.support.apache_kafka_fixture import JARS, ApacheCluster
+from tests.support.cluster import ANY_DISK_USAGE, Cluster, free_ports, wait_for
+from tests.support.programs import BARNABAS, need
+from tests.support.secure_cluster_fixture import format_node
+from tests.support.tmux_driver import STATE, Terminal
 
 ROOT = Path(__file__).resolve().parents[2]
 SETTINGS = ['auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=2',

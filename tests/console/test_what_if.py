@@ -7,13 +7,13 @@ import struct
 import subprocess
 import unittest
 
-import rack_fixture
-from rack_fixture import BROKER, COMBINED, FULL, IS_KAFKA, run
-import cluster_fixture
-from cluster_fixture import wait_for
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
-from workload_fixture import array, by_topic, read_by_topic
+from tests.console import rack_fixture
+from tests.console.rack_fixture import BROKER, COMBINED, FULL, IS_KAFKA, run
+from tests.support.cluster import wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch_of
+from tests.support.workload_fixture import array, by_topic, read_by_topic
 
 LAYOUT = [(COMBINED, 'a'), (COMBINED, 'b'), (COMBINED, 'c'), (BROKER, 'a'), (BROKER, 'b')]
 SETTINGS = ['min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.heartbeat.interval.ms=500',
@@ -177,7 +177,7 @@ class WhatIf(unittest.TestCase):
     @unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
     def test_the_moves_remove_the_risk(self):
         script = run(self.cluster, 'cluster', 'what-if', '--rack', 'a', '--commands', status=2)
-        path = os.path.dirname(os.path.abspath(cluster_fixture.BARNABAS)) + os.pathsep + os.environ['PATH']
+        path = os.path.dirname(os.path.abspath(BARNABAS)) + os.pathsep + os.environ['PATH']
         done = subprocess.run(['bash', '-c', script], env=dict(self.cluster.environment, PATH=path), capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.wait_until_all_works()

@@ -15,11 +15,10 @@ import tempfile
 import time
 import unittest
 
-import kafka_client
-import cluster_fixture
-import record_batch_builder
-import test_disk_full as full
-from cluster_fixture import Broker
+from tests.integration import test_disk_full as full
+from tests.support import kafka_client, record_batch_builder
+from tests.support.cluster import Broker
+from tests.support.programs import need
 
 SECONDS = float(os.environ.get('RUN_SECONDS', 60))
 SEED = int(os.environ.get('SEED', random.randrange(1 << 30)))
@@ -149,6 +148,6 @@ class RandomOperations(full.Disk, unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'unshare', 'mount', 'mkfs.ext4')
+    need('kcat', 'unshare', 'mount', 'mkfs.ext4')
     full.in_namespace()
     unittest.main()

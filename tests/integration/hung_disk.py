@@ -8,11 +8,11 @@ import signal
 import sys
 import time
 
-import disk_image_fixture
-from cluster_fixture import Cluster, wait_for
-from kafka_client import Conn
-from light_traffic import Traffic
-from metrics_fixture import Endpoint
+from tests.support import disk_image_fixture
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.light_traffic import Traffic
+from tests.support.metrics_fixture import Endpoint
 
 TOPIC, NODES = 'traffic', 3
 

@@ -13,16 +13,13 @@ import sys
 import threading
 import time
 import traceback
-from pathlib import Path
 
-from cgroup_fixture import TIERING, LimitedBroker
-from cluster_fixture import wait_for
-from kafka_client import Conn, text
-from metrics_fixture import commit
-from record_batch_builder import batch_of
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'interop'))
-from s3_server import S3Server
+from tests.support.cgroup_fixture import TIERING, LimitedBroker
+from tests.support.cluster import wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.metrics_fixture import commit
+from tests.support.record_batch_builder import batch_of
+from tests.support.s3_server import S3Server
 
 RUN_SECONDS = int(os.environ.get('RUN_SECONDS', 600))
 MIB, OFFSET_COMMIT = 1 << 20, 8

@@ -13,11 +13,11 @@ import re
 import sys
 import time
 
-import cluster_fixture
-from kafka_client import Conn
-from light_traffic import Traffic
-from metrics_fixture import Endpoint
-from record_batch_builder import batch
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.light_traffic import Traffic
+from tests.support.metrics_fixture import Endpoint
+from tests.support.record_batch_builder import batch
 
 NODES = 3
 PARTITIONS = 6
@@ -85,7 +85,7 @@ def watch(cluster, conn, leaders, seconds):
 
 
 def run(cleanup, options):
-    cluster = cleanup.enter_context(contextlib.closing(cluster_fixture.Cluster(
+    cluster = cleanup.enter_context(contextlib.closing(Cluster(
         NODES, 'min.insync.replicas=2', 'log.retention.check.interval.ms=10000', 'log.segment.delete.delay.ms=1000')))
     endpoints = [Endpoint() for _ in cluster.brokers]
     for broker, endpoint in zip(cluster.brokers, endpoints):
@@ -93,7 +93,7 @@ def run(cleanup, options):
     conn = cleanup.enter_context(Conn(cluster.start().brokers[0].address))
     for topic in ('light', 'bulk'):
         assert conn.create_topic(topic, PARTITIONS, NODES, [('segment.bytes', str(16 << 20)), ('retention.bytes', str(32 << 20))]) == 0
-    cluster_fixture.wait_for('the topics have leaders', lambda: len(conn.leaders('light', 'bulk')) == 2 * PARTITIONS)
+    wait_for('the topics have leaders', lambda: len(conn.leaders('light', 'bulk')) == 2 * PARTITIONS)
     leaders = conn.leaders('light', 'bulk')
     load = start_load(cleanup, cluster, leaders, options)
     traffic = cleanup.enter_context(contextlib.closing(Traffic(cluster, 'light', PARTITIONS)))

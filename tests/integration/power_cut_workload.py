@@ -7,10 +7,11 @@ import random
 import struct
 import time
 
-import history_checker
-from kafka_client import text
-from record_batch_builder import batch_of
-from retrying_client import GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, fast_crc32c, one_topic, require_success
+from tests.support import history_checker
+from tests.support.kafka_client import text
+from tests.support.record_batch_builder import batch_of
+from tests.support.retrying_client import (GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, fast_crc32c, one_topic,
+                                           require_success)
 
 OFFSET_COMMIT, OFFSET_FETCH, DELETE_RECORDS, INIT_PRODUCER_ID = 8, 9, 21, 22
 ADD_PARTITIONS_TO_TXN, ADD_OFFSETS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28

@@ -9,17 +9,16 @@ take checksums or commit points that have become outdated for damage.
 import os
 import sys
 
-import cluster_fixture
-from rolling_upgrade import ROOT, build_commit
-
-sys.path.append(str(ROOT / 'tests/interop'))
-from data_dir_compatibility import COMMON, COMPACT, PLAIN, Workload, create, numbers, wait_for_compaction  # noqa: E402
+import tests.support.cluster
+from tests.integration.rolling_upgrade import ROOT, build_commit
+from tests.interop.data_dir_compatibility import COMMON, COMPACT, PLAIN, Workload, create, numbers, wait_for_compaction
+from tests.support.cluster import Cluster
 
 
 def main(old, build=ROOT / 'build/release'):
     programs = [os.path.join(build, 'broker/barnabasd'), os.path.abspath(old if os.path.isfile(old) else build_commit(old))]
-    cluster_fixture.BARNABASD, cluster_fixture.BARNABAS = programs[0], os.path.join(build, 'console/barnabas')
-    servers = cluster_fixture.Cluster(1, *COMMON, 'log.scrubber.backoff.ms=100', 'log.retention.check.interval.ms=200',
+    tests.support.cluster.BARNABASD, tests.support.cluster.BARNABAS = programs[0], os.path.join(build, 'console/barnabas')
+    servers = Cluster(1, *COMMON, 'log.scrubber.backoff.ms=100', 'log.retention.check.interval.ms=200',
                                       'log.scrubber.io.max.bytes.per.second=100000000').start()
     broker = servers.brokers[0]
     for topic, configs in ('plain', PLAIN), ('compact', COMPACT), ('short', PLAIN + [('retention.bytes', '1')]):
@@ -37,7 +36,7 @@ def main(old, build=ROOT / 'build/release'):
             broker.kill9()
         else:
             assert broker.stop() == 0, broker.log()
-        cluster_fixture.BARNABASD = programs[turn % 2]
+        tests.support.cluster.BARNABASD = programs[turn % 2]
         broker.start()
         workload.read()
         print('%s serves all records after %s' % (programs[turn % 2], 'a crash' if killed else 'a clean stop'), flush=True)

@@ -17,9 +17,10 @@ import sys
 import unittest
 from pathlib import Path
 
-import cluster_fixture
-import test_rolling_restart
-from secure_cluster_fixture import SecureCluster
+import tests.support.cluster
+from tests.integration import test_rolling_restart
+from tests.support.programs import need
+from tests.support.secure_cluster_fixture import SecureCluster
 
 ROOT = Path(__file__).resolve().parents[2]
 RECORDS_PER_TRANSACTION = 5  # See transaction_producer.c.
@@ -39,7 +40,7 @@ def build_commit(name):
 
 
 class Upgrade(test_rolling_restart.Rolling):
-    """setUp() starts the cluster and the clients, with the program in cluster_fixture.BARNABASD."""
+    """setUp() starts the cluster and the clients, with the program in tests.support.cluster.BARNABASD."""
     cluster_type = SecureCluster
     new_program = transaction_producer = None
 
@@ -106,14 +107,14 @@ class Upgrade(test_rolling_restart.Rolling):
         self.wait_more()
         self.pass_note(b'before\n')
         security = self.security()
-        old_program, cluster_fixture.BARNABASD = cluster_fixture.BARNABASD, self.new_program
+        old_program, tests.support.cluster.BARNABASD = tests.support.cluster.BARNABASD, self.new_program
         self.restart_each_node()
         policies = self.store_new_state()
-        cluster_fixture.BARNABASD = old_program
+        tests.support.cluster.BARNABASD = old_program
         self.restart_each_node()
         self.assertEqual(self.security(), security)
         self.pass_note(b'back\n')
-        cluster_fixture.BARNABASD = self.new_program
+        tests.support.cluster.BARNABASD = self.new_program
         self.restart_each_node()
         self.assertEqual(self.listing('policy', 'list'), policies)
         levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
@@ -130,14 +131,14 @@ class Upgrade(test_rolling_restart.Rolling):
 
 
 def main(old, build=ROOT / 'build/release'):
-    cluster_fixture.need('kcat', 'openssl')
+    need('kcat', 'openssl')
     programs = [os.path.join(build, path) for path in ('broker/barnabasd', 'console/barnabas', 'tests/integration/history_producer',
                                                        'tests/integration/transaction_producer')]
     for program in programs:
         if not os.path.isfile(program):
             sys.exit('%s is missing: build with -DBARNABAS_TESTS=ON' % program)
-    Upgrade.new_program, cluster_fixture.BARNABAS, test_rolling_restart.HISTORY_PRODUCER, Upgrade.transaction_producer = programs
-    cluster_fixture.BARNABASD = os.path.abspath(old if os.path.isfile(old) else build_commit(old))
+    Upgrade.new_program, tests.support.cluster.BARNABAS, test_rolling_restart.HISTORY_PRODUCER, Upgrade.transaction_producer = programs
+    tests.support.cluster.BARNABASD = os.path.abspath(old if os.path.isfile(old) else build_commit(old))
     unittest.main(argv=[sys.argv[0], 'Upgrade.test_upgrade'])
 
 

@@ -21,16 +21,13 @@ import time
 import unittest
 from pathlib import Path
 
+from tests.integration import soak_features, soak_recovery, test_network_faults as faults
+from tests.support import history_checker, netns_cluster_fixture
+from tests.support.cluster import read
+from tests.support.programs import need
+
 # Setting ROUNDS selects the long mode of test_network_faults, which uses Kafka's default timeouts.
 os.environ.setdefault('ROUNDS', '1')
-
-import cluster_fixture  # noqa: E402
-import history_checker  # noqa: E402
-import netns_cluster_fixture  # noqa: E402
-import soak_features  # noqa: E402
-import soak_recovery  # noqa: E402
-import test_network_faults as faults  # noqa: E402
-
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
 LOGS = 'build/soak-logs'
 SAMPLE_S = 5
@@ -70,7 +67,7 @@ class Usage(threading.Thread):
     def run(self):
         while not self.stopping.wait(SAMPLE_S):
             files, segments = self.files()
-            report = cluster_fixture.read(self.heap)
+            report = read(self.heap)
             resident = int(re.match(r'resident (\d+) KiB', report).group(1))
             self.rows.append((resident, files - segments, self.allocated(report), segments))
 
@@ -145,7 +142,7 @@ class Soak(faults.Namespaces):
 
     @staticmethod
     def whole_log(broker):
-        return ''.join(cluster_fixture.read(os.path.join(broker.root, 'log.%d' % run)) for run in range(1, broker.starts + 1))
+        return ''.join(read(os.path.join(broker.root, 'log.%d' % run)) for run in range(1, broker.starts + 1))
 
     def leader_and_controller(self):
         return [broker for broker in super().leader_and_controller() if broker.node_id != 1] or [self.servers.broker(2)]
@@ -216,7 +213,7 @@ class Soak(faults.Namespaces):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'openssl', 'java', 'javac')
+    need('kcat', 'openssl', 'java', 'javac')
     if not os.path.isdir(soak_features.JARS):
         sys.exit("set APACHE_KAFKA_JARS to the folder of Kafka's jars, or run tests/long.sh soak")
     netns_cluster_fixture.enter()

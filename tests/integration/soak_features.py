@@ -21,9 +21,10 @@ import time
 import urllib.request
 from pathlib import Path
 
-import cluster_fixture
-import secure_cluster_fixture as secure
-from certificates import Authority
+from tests.support import secure_cluster_fixture as secure
+from tests.support.certificates import Authority
+from tests.support.cluster import LineCounter
+from tests.support.programs import BARNABAS
 
 JARS = os.environ.get('APACHE_KAFKA_JARS', '')
 PARTITIONS = 3
@@ -100,7 +101,7 @@ class Console:
     def __init__(self, cluster):
         self.terminal, child = pty.openpty()
         fcntl.ioctl(child, termios.TIOCSWINSZ, struct.pack('4H', 40, 132, 0, 0))
-        self.process = subprocess.Popen(['setsid', '--ctty', cluster_fixture.BARNABAS, '-b', cluster.bootstrap, *cluster.console_options],
+        self.process = subprocess.Popen(['setsid', '--ctty', BARNABAS, '-b', cluster.bootstrap, *cluster.console_options],
                                         stdin=child, stdout=child, stderr=child, env=dict(os.environ, TERM='xterm', XDG_STATE_HOME=cluster.root))
         os.close(child)
         self.views, self.has_shown_topics = 0, False
@@ -131,7 +132,7 @@ class Features:
             ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
              '-Djdk.net.hosts.file=/dev/null',  # The namespace has no name server for reverse lookups.
              '-cp', JARS + '/*', str(Path(__file__).with_name('SoakClients.java')), str(properties), str(self.stop_file)], 'java', signal.SIGKILL)
-        self.counters = {kind: cluster_fixture.LineCounter(self.java.path, kind.encode() + b' ')
+        self.counters = {kind: LineCounter(self.java.path, kind.encode() + b' ')
                          for kind in ('committed', 'read counts', 'accepted', 'compacted', 'tiered')}
         self.wait_more('the start')
         self.console, self.evidence, self.tiered_reads = Console(cluster), set(), 0
@@ -182,7 +183,7 @@ class Features:
 
     def stop_producers(self):
         self.stop_file.touch()
-        stopped = cluster_fixture.LineCounter(self.java.path, b'stopped ')
+        stopped = LineCounter(self.java.path, b'stopped ')
         self.until('the Java producers stop', lambda: stopped() == 3)
         errors = collections.Counter(' '.join(words[1:]) for words in self.history('error'))
         print('errors that ended a session of a Java client:', dict(errors) or 'none')

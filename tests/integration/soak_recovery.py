@@ -7,8 +7,8 @@
 import json
 import signal
 
-import history_checker
-import test_network_faults as faults
+from tests.integration import test_network_faults as faults
+from tests.support import history_checker
 
 PARTITIONS = 3
 BACKED_UP = ('ledger', 'compacted', 'tiered')

@@ -6,13 +6,13 @@ import time
 import uuid
 from struct import pack
 
-import record_batch_builder
-from cluster_fixture import Broker, Cluster, free_ports, wait_for
-from kafka_client import Conn, text
-from metrics_fixture import Endpoint, find_coordinator
-from sasl_clients import PLAIN_MODULE, SaslConn
-from secure_cluster_fixture import AUTHORIZER
-from share_consumer import compact, take_bytes, take_length
+from tests.support import record_batch_builder
+from tests.support.cluster import Broker, Cluster, free_ports, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.metrics_fixture import Endpoint, find_coordinator
+from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
+from tests.support.secure_cluster_fixture import AUTHORIZER
+from tests.support.share_consumer import compact, take_bytes, take_length
 
 TENANTS = 'alice', 'bob', 'carol'
 USERS = ('admin', 'peer') + TENANTS

@@ -8,13 +8,13 @@ import subprocess
 import unittest
 from struct import pack
 
-import certificates
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import Broker, Cluster, read, wait_for
-from kafka_client import Conn, text
-from sasl_clients import PLAIN_MODULE, SCRAM_MODULE, SaslConn, scram_final
-from secure_cluster_fixture import AUTHORIZER, format_node
+from tests.support import certificates, record_batch_builder
+from tests.support.cluster import Broker, Cluster, read, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABASD, need
+from tests.support.resources import close_all
+from tests.support.sasl_clients import PLAIN_MODULE, SCRAM_MODULE, SaslConn, scram_final
+from tests.support.secure_cluster_fixture import AUTHORIZER, format_node
 
 PREFIX = 'listener.name.plaintext.'
 # Every secret in this file ends with -secret.
@@ -36,7 +36,7 @@ def fetch_body(topic, partitions, wait_ms=0, epoch=-1):
 
 class ClientIsolation(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(cluster_fixture.close_all)
+        self.addCleanup(close_all)
 
     def log_in(self, broker, user, tls=None):
         conn = self.enterContext(SaslConn(broker.address, 'PLAIN', tls=tls))
@@ -182,11 +182,11 @@ class ClientIsolation(unittest.TestCase):
                                             (AUTHORIZER + '\nsuper.users=admin', [], 'write User:NAME')):
             with open(path, 'w') as file:
                 file.write(content)
-            done = subprocess.run([cluster_fixture.BARNABASD, '--config', path, '--check-config'] + arguments, capture_output=True, text=True)
+            done = subprocess.run([BARNABASD, '--config', path, '--check-config'] + arguments, capture_output=True, text=True)
             self.assertIn(message, done.stderr)
             self.assertNotIn('-secret', done.stderr)
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('openssl')
+    need('openssl')
     unittest.main()

@@ -10,13 +10,12 @@ import subprocess
 import unittest
 import unittest.mock
 
-import certificates
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import BARNABAS, BARNABASD, Broker, Cluster, free_ports, read, wait_for, write_volume
-from kafka_client import Conn, text
+from tests.support import certificates, record_batch_builder
+from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for, write_volume
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS, BARNABASD, NAME_SERVER_STUB, need
+from tests.support.resources import close_all
 
-NAME_SERVER_STUB = os.path.abspath(os.environ.get('NAME_SERVER_STUB', 'build/debug/tests/integration/libname_server_stub.so'))
 OAUTH_MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule'
 
 
@@ -34,7 +33,7 @@ def run(*command):
 
 class Fixture(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(cluster_fixture.close_all)
+        self.addCleanup(close_all)
         self.broker = Broker()
         kept = {name: value for name, value in os.environ.items() if not re.search('(?i)_proxy$|JAVA.*_OPTIONS|^AWS_', name)}
         self.enterContext(unittest.mock.patch.dict(os.environ, dict(kept, XDG_STATE_HOME=self.broker.root), clear=True))
@@ -217,5 +216,5 @@ class KubernetesVolumes(Fixture):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('openssl')
+    need('openssl')
     unittest.main()

@@ -3,11 +3,10 @@ import socket
 import time
 import unittest
 
-import kafka_client
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import Broker
-from test_fd_limit import BATCH_BYTES, produce
+from tests.integration.test_fd_limit import BATCH_BYTES, produce
+from tests.support import kafka_client, record_batch_builder
+from tests.support.cluster import Broker
+from tests.support.programs import need
 
 FILES = 64
 PARTITIONS = 10
@@ -44,5 +43,5 @@ class ConnectionLimit(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('prlimit')
+    need('prlimit')
     unittest.main()

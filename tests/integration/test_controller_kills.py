@@ -7,9 +7,9 @@ import os
 import time
 import unittest
 
-from kafka_client import Conn
-from cluster_fixture import Cluster
-from test_network_faults import TopicCreator
+from tests.integration.test_network_faults import TopicCreator
+from tests.support.cluster import Cluster
+from tests.support.kafka_client import Conn
 
 KILLS = int(os.environ.get('KILLS', '3'))
 VISIBLE_S = 2

@@ -10,11 +10,12 @@ import struct
 import subprocess
 import unittest
 
-from cluster_fixture import BARNABAS, CONSOLE_DRIVER, KAFKA_TIMEOUTS, Cluster, need, read, wait_for
-from damage_fixture import batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
-from kafka_client import Conn, text
-from metrics_fixture import Endpoint
-from record_batch_builder import batch_of
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, read, wait_for
+from tests.support.damage_fixture import batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
+from tests.support.kafka_client import Conn, text
+from tests.support.metrics_fixture import Endpoint
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER, need
+from tests.support.record_batch_builder import batch_of
 
 CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE, INCONSISTENT_TOPIC_ID = 2, 1, 103
 SKIP_DAMAGE, DESCRIBE_STATISTICS = 20000, 20001

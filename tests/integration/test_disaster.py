@@ -1,21 +1,17 @@
 """Three nodes lose all their disks, and a new cluster restores them with the commands of broker/docs/backup.md.
 
-STORE is `directory` (the default), or a kind of server in tests/interop/s3_server.py.
+STORE is `directory` (the default), or a kind of server in tests/support/s3_server.py.
 """
 import os
 import shlex
-import sys
 import tempfile
 import time
 import unittest
-from pathlib import Path
 
-import guide_steps
-from backup_fixture import TARGET, TIERED, BackupCluster, Transaction
-from cluster_fixture import need
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / 'interop'))
-from s3_server import S3Server
+from tests.support import guide_steps
+from tests.support.backup_fixture import TARGET, TIERED, BackupCluster, Transaction
+from tests.support.programs import need
+from tests.support.s3_server import S3Server
 
 STORE = os.environ.get('STORE', 'directory')
 TRANSACTIONAL = [('orders', 0), ('orders', 1), ('plain', 0), ('state', 0)]

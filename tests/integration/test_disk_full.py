@@ -11,11 +11,10 @@ import tempfile
 import time
 import unittest
 
-import kafka_client
-import cluster_fixture
-from cluster_fixture import Broker
+from tests.support import kafka_client
+from tests.support.cluster import Broker, Cluster, LineCounter, read, wait_for
+from tests.support.programs import SEQUENCE_PRODUCER, need
 
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 DISK_BYTES = 64 << 20
 PER_SECOND = 6000
 PARTITIONS = 4
@@ -71,7 +70,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.broker.close()
 
     def acked(self):
-        return [int(line) for line in cluster_fixture.read(self.acked_path).split('\n')[:-1]]
+        return [int(line) for line in read(self.acked_path).split('\n')[:-1]]
 
     def wait(self, description, reached, seconds=60):
         end = time.monotonic() + seconds
@@ -126,7 +125,7 @@ class DiskFull(Disk, unittest.TestCase):
             producer = subprocess.Popen([SEQUENCE_PRODUCER, self.broker.address, 'n', '1000000000', str(PER_SECOND), str(PARTITIONS)],
                                         stdout=out, stderr=subprocess.PIPE)
         self.addCleanup(producer.kill)
-        acked_count = cluster_fixture.LineCounter(self.acked_path, b'')
+        acked_count = LineCounter(self.acked_path, b'')
         for round_number in range(1, 3):
             before = acked_count()
             self.wait('records are acknowledged', lambda: acked_count() > before + 5000)
@@ -205,7 +204,7 @@ class FullDiskInCluster(Disk, unittest.TestCase):
     def test_follower_leaves_isr_and_moves_to_another_disk(self):
         """The lag limit is an hour, so only the detection of the full disk lets the producer continue."""
         self.mount_tmpfs()
-        servers = cluster_fixture.Cluster(2, 'replica.lag.time.max.ms=3600000')
+        servers = Cluster(2, 'replica.lag.time.max.ms=3600000')
         self.addCleanup(servers.close)
         leader, follower = servers.brokers
         follower.more_dirs = [self.data]
@@ -222,11 +221,11 @@ class FullDiskInCluster(Disk, unittest.TestCase):
             self.assertEqual(admin.move_replica('n', partition, path), 0)
 
         def await_isr(size):
-            cluster_fixture.wait_for('an ISR of %d' % size, lambda: len(conn.in_sync('n', partition)) == size)
+            wait_for('an ISR of %d' % size, lambda: len(conn.in_sync('n', partition)) == size)
 
         move(self.data)
         produce()
-        cluster_fixture.wait_for('the move', lambda: os.path.isdir('%s/n-%d' % (self.data, partition)))
+        wait_for('the move', lambda: os.path.isdir('%s/n-%d' % (self.data, partition)))
         for remedy in (lambda: os.unlink(self.filler), lambda: move(follower.data)):
             self.fill(leave=0)
             produce()
@@ -238,9 +237,9 @@ class FullDiskInCluster(Disk, unittest.TestCase):
 
         # A move that does not fit is abandoned before it fills the destination.
         os.unlink(self.filler)
-        cluster_fixture.wait_for('the removal of the old files', lambda: not any(name.endswith('-delete') for name in os.listdir(self.data)))
+        wait_for('the removal of the old files', lambda: not any(name.endswith('-delete') for name in os.listdir(self.data)))
         self.fill(leave=10 << 20)
-        cluster_fixture.wait_for('an accepted move', lambda: admin.move_replica('n', partition, self.data) == 0)
+        wait_for('an accepted move', lambda: admin.move_replica('n', partition, self.data) == 0)
         follower.wait_log('cannot move from')
         produce()
         segments = []
@@ -251,6 +250,6 @@ class FullDiskInCluster(Disk, unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'unshare', 'mount')
+    need('kcat', 'unshare', 'mount')
     in_namespace()
     unittest.main()

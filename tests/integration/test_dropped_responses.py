@@ -12,12 +12,11 @@ import subprocess
 import threading
 import unittest
 
-import cluster_fixture
-import history_checker
-from kafka_client import Conn
-from cluster_fixture import Cluster, free_ports, read
+from tests.support import history_checker
+from tests.support.cluster import Cluster, LineCounter, free_ports, read
+from tests.support.kafka_client import Conn
+from tests.support.programs import HISTORY_PRODUCER, need
 
-HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 COUNT = int(os.environ.get('COUNT', '12000'))
 PER_SECOND = 1500
 PARTITIONS = 3
@@ -105,7 +104,7 @@ class DroppedResponses(unittest.TestCase):
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', PARTITIONS)
         self.writers = {name: self.write(name) for name in 'ab'}
-        self.acked = {name: cluster_fixture.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.acked = {name: LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
 
     def write(self, name):
         path = os.path.join(self.servers.root, name)
@@ -175,5 +174,5 @@ class DroppedResponses(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

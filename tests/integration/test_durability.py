@@ -5,10 +5,8 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Broker
-
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
+from tests.support.cluster import Broker, read
+from tests.support.programs import SEQUENCE_PRODUCER, need
 
 
 class RoundTrip(unittest.TestCase):
@@ -71,7 +69,7 @@ class Kill9(unittest.TestCase):
             broker.start()
         _, stderr = producer.communicate(timeout=200)
         self.assertEqual(producer.returncode, 0, stderr.decode())
-        acked = [int(line) for line in cluster_fixture.read(acked_path).split()]
+        acked = [int(line) for line in read(acked_path).split()]
         self.assertEqual(len(acked), self.COUNT)
         stored = [int(line) for line in broker.kcat('-C', '-t', 'n', '-e', '-q').split()]
         self.assertEqual(stored, list(range(self.COUNT)), 'records must be stored once and in order')
@@ -80,5 +78,5 @@ class Kill9(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

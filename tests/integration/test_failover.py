@@ -9,11 +9,10 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Cluster
-from secure_cluster_fixture import SecureCluster
+from tests.support.cluster import Cluster, read
+from tests.support.programs import SEQUENCE_PRODUCER, need
+from tests.support.secure_cluster_fixture import SecureCluster
 
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
 PER_SECOND = int(os.environ.get('PER_SECOND', '2000'))
 PARTITIONS = 3
@@ -30,7 +29,7 @@ class Load:
                                              *servers.client_settings], stdout=out, stderr=stderr)
 
     def acked(self):
-        return [int(line) for line in cluster_fixture.read(self.path).split('\n')[:-1]]
+        return [int(line) for line in read(self.path).split('\n')[:-1]]
 
     def wait_more(self, seconds=60):
         """Waits until new records are acknowledged on every partition. Returns the elapsed seconds."""
@@ -64,7 +63,7 @@ class Load:
                                             'records must be stored once and in order')
 
     def stderr(self):
-        return cluster_fixture.read(self.path + '.stderr')[-3000:]
+        return read(self.path + '.stderr')[-3000:]
 
     def close(self):
         if self.process.poll() is None:
@@ -138,5 +137,5 @@ class SecuredFailover(Failover):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'openssl')
+    need('kcat', 'openssl')
     unittest.main(defaultTest=None if os.environ.get('ALL_VARIANTS') else ['Failover', 'SecuredFailover.test_each_broker_in_turn'])

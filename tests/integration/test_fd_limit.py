@@ -8,10 +8,9 @@ import struct
 import time
 import unittest
 
-import kafka_client
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import Broker
+from tests.support import kafka_client, record_batch_builder
+from tests.support.cluster import Broker
+from tests.support.programs import need
 
 FILES = 64
 PARTITIONS = 120
@@ -125,5 +124,5 @@ class FileDescriptorLimit(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('prlimit')
+    need('prlimit')
     unittest.main()

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_fixture import KAFKA_TIMEOUTS, Cluster, read
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, read
 
 SELECTOR = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
 FETCH = re.compile(r'/(\d+): Fetch topic r \[0\] at offset')

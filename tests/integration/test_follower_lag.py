@@ -7,10 +7,8 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Cluster
-
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
+from tests.support.cluster import Cluster
+from tests.support.programs import SEQUENCE_PRODUCER, need
 
 
 class Lag(unittest.TestCase):
@@ -63,5 +61,5 @@ class Lag(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

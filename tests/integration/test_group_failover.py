@@ -11,10 +11,9 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Cluster
+from tests.support.cluster import Cluster, read
+from tests.support.programs import SEQUENCE_PRODUCER, need
 
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 KILLS = int(os.environ.get('KILLS', '0'))
 MEMBERS = int(os.environ.get('MEMBERS', '5'))
 SESSION_S = 6
@@ -35,7 +34,7 @@ class Member:
 
     def read(self):
         """Returns [(partition, offset)] in the order consumed."""
-        return [tuple(map(int, line.split())) for line in cluster_fixture.read(self.path).split('\n')[:-1]]
+        return [tuple(map(int, line.split())) for line in read(self.path).split('\n')[:-1]]
 
     def kill9(self):
         self.process.kill()
@@ -197,5 +196,5 @@ class GroupFailover(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

@@ -1,8 +1,8 @@
 """Tests that the history checker detects each injected anomaly and accepts valid histories."""
 import unittest
 
-import history_checker
-from history_checker import Writer
+from tests.support import history_checker
+from tests.support.history_checker import Writer
 
 
 def lines_of(*acked):

@@ -12,10 +12,11 @@ import tempfile
 import unittest
 from struct import pack, unpack_from
 
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import BARNABASD, Broker, wait_for
-from kafka_client import Conn, text
+from tests.support import record_batch_builder
+from tests.support.cluster import Broker, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABASD
+from tests.support.resources import close_all
 
 INTACT, USAGE, INCOMPLETE_WRITE, REBUILDABLE, DAMAGED, FAILED = 0, 2, 4, 5, 6, 7
 TOPIC = 't' * 249
@@ -78,7 +79,7 @@ class Inspect(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         """Keeps the files of a running node, as a crash would leave them, and those after a clean shutdown."""
-        cls.addClassCleanup(cluster_fixture.close_all)
+        cls.addClassCleanup(close_all)
         broker = Broker('transaction.state.log.num.partitions=1', 'offsets.topic.num.partitions=1',
                         'replica.high.watermark.checkpoint.interval.ms=3600000')
         subprocess.run(broker.arguments() + ['format', '--add-scram', 'SCRAM-SHA-256=[name=alice,password=secret]'], check=True, capture_output=True)

@@ -4,11 +4,12 @@ import shutil
 import subprocess
 import unittest
 
-import certificates
-import cluster_fixture
-from certificates import PASSWORD
-from cluster_fixture import Broker, read
-from kafka_client import Conn
+from tests.support import certificates
+from tests.support.certificates import PASSWORD
+from tests.support.cluster import Broker, read
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, need
+from tests.support.resources import close_all
 
 KEY_PASSWORD = 'key-secret'
 
@@ -39,7 +40,7 @@ class Jks(unittest.TestCase):
         cls.client_store = cls.import_key(folder + '/client.jks', cls.client, 'client', PASSWORD)
 
     def tearDown(self):
-        cluster_fixture.close_all()
+        close_all()
 
     def broker(self, *settings):
         return Broker('listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT', 'ssl.client.auth=required',
@@ -60,7 +61,7 @@ class Jks(unittest.TestCase):
             file.write(f'security.protocol=SSL\nssl.truststore.location={self.truststore}\n'
                        f'ssl.keystore.location={two_keys}\nssl.keystore.password={PASSWORD}\n')
         os.chmod(file.name, 0o600)
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', broker.address, '--command-config', file.name, 'broker', 'list'],
+        done = subprocess.run([BARNABAS, '-b', broker.address, '--command-config', file.name, 'broker', 'list'],
                               capture_output=True, text=True, timeout=120)
         self.assertIn(broker.address, done.stdout, done.stderr)
         self.assertRaises(OSError, self.connect, broker, other)
@@ -98,5 +99,5 @@ class Jks(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('keytool', 'openssl')
+    need('keytool', 'openssl')
     unittest.main()

@@ -7,8 +7,8 @@ import subprocess
 import unittest
 import unittest.mock
 
-import cluster_fixture
-from cluster_fixture import BARNABASD, Broker, free_ports
+from tests.support.cluster import Broker, free_ports, read
+from tests.support.programs import BARNABASD, need
 
 LOGIN = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.mechanism=PLAIN', '-Xsasl.username=app', '-Xsasl.password=hush']
 
@@ -90,12 +90,12 @@ class KafkaConfig(unittest.TestCase):
     def test_core_dumps_are_off_unless_requested(self):
         def core_settings():
             pid = self.broker.start().process.pid
-            found = resource.prlimit(pid, resource.RLIMIT_CORE)[0], int(cluster_fixture.read(f'/proc/{pid}/coredump_filter'), 16)
+            found = resource.prlimit(pid, resource.RLIMIT_CORE)[0], int(read(f'/proc/{pid}/coredump_filter'), 16)
             self.assertEqual(self.broker.stop(), 0)
             return found
         self.assertEqual(core_settings(), (0, 0))
         with unittest.mock.patch.dict(os.environ, BARNABAS_CORE_DUMPS='1'):
-            self.assertEqual(core_settings()[1], int(cluster_fixture.read('/proc/self/coredump_filter'), 16))
+            self.assertEqual(core_settings()[1], int(read('/proc/self/coredump_filter'), 16))
 
     def test_a_pipe_is_not_read_as_an_empty_configuration(self):
         done = subprocess.run([BARNABASD, '--config', '/dev/stdin', '--check-config'], input='[broker]\nnode.id = 7\n',
@@ -143,5 +143,5 @@ class KafkaConfig(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

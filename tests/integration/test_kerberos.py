@@ -7,9 +7,10 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_fixture import BARNABAS, Broker, Cluster, need, wait_for
-from kdc_fixture import KERBEROS_MODULE, REALM, Kdc
-from sasl_clients import PLAIN_MODULE, SaslConn
+from tests.support.cluster import Broker, Cluster, wait_for
+from tests.support.kdc_fixture import KERBEROS_MODULE, REALM, Kdc
+from tests.support.programs import BARNABAS, need
+from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
 
 SERVICE = 'kafka/127.0.0.1'
 JAAS = 'listener.name.sasl_plaintext.gssapi.sasl.jaas.config='

@@ -4,7 +4,8 @@ import unittest
 import zlib
 from pathlib import Path
 
-from cluster_fixture import KAFKA_TIMEOUTS, Broker, Cluster, need
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster
+from tests.support.programs import need
 
 
 def legacy_message(offset, magic, value):

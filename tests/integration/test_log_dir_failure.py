@@ -12,12 +12,11 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-import record_batch_builder
-from kafka_client import Conn, text
-from cluster_fixture import Broker, Cluster
+from tests.support import record_batch_builder
+from tests.support.cluster import Broker, Cluster, read, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import SEQUENCE_PRODUCER
 
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 BROKEN_DISK = os.environ.get('BROKEN_DISK_LIBRARY', 'build/debug/tests/integration/libdisk_failure_injector.so')
 NONE, UNKNOWN, STORAGE_ERROR = 0, -1, 56
 
@@ -106,7 +105,7 @@ class ThreeBrokers(unittest.TestCase):
         return [int(line) for line in self.cluster.kcat('-C', '-t', 'n', '-e', '-q').split()]
 
     def acked(self):
-        return len(cluster_fixture.read(self.acked_path).split('\n')) - 1
+        return len(read(self.acked_path).split('\n')) - 1
 
     def test_directory_failure_and_corruption(self):
         c = self.cluster
@@ -171,7 +170,7 @@ class ThreeBrokers(unittest.TestCase):
             file.write(bytes([byte[0] ^ 0x10]))
         victim.start()
         self.cluster.wait_in_sync('n', 1)
-        cluster_fixture.wait_for('the repair', lambda: 'repaired the offsets' in victim.log())
+        wait_for('the repair', lambda: 'repaired the offsets' in victim.log())
         self.assertEqual(victim.stray_dirs('n-0'), [])
         self.assertIsNotNone(victim.dir_index('n-0'))
 
@@ -250,7 +249,7 @@ class HangingDirs(TwoDirs):
         return ['env', 'BROKEN_DISK_HANGS=1'] + super().arguments()
 
     def thread_count(self, name):
-        return [cluster_fixture.read(path) for path in glob.glob('/proc/%d/task/*/comm' % self.process.pid)].count(name + '\n')
+        return [read(path) for path in glob.glob('/proc/%d/task/*/comm' % self.process.pid)].count(name + '\n')
 
 
 class HungDisk(unittest.TestCase):

@@ -6,8 +6,8 @@ import re
 import subprocess
 import unittest
 
-from cluster_fixture import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
-from kafka_client import Conn
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
+from tests.support.kafka_client import Conn
 
 
 class JsonBroker(Broker):

@@ -8,8 +8,8 @@ import struct
 import time
 import unittest
 
-import cluster_fixture
-from kafka_client import Conn, Reader
+from tests.support.cluster import Broker
+from tests.support.kafka_client import Conn, Reader
 
 LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT = 2, 3, 8, 9, 10, 11, 12
 SYNC_GROUP, DESCRIBE_GROUPS, DELETE_TOPICS, DELETE_RECORDS, DESCRIBE_CONFIGS = 14, 15, 20, 21, 32
@@ -53,7 +53,7 @@ class Fixture(unittest.TestCase):
     def setUpClass(cls):
         cls.broker, cls.address = None, os.environ.get('BROKER_ADDRESS')
         if cls.address is None:
-            cls.broker = cluster_fixture.Broker('offsets.topic.num.partitions=7', 'group.initial.rebalance.delay.ms=0').start()
+            cls.broker = Broker('offsets.topic.num.partitions=7', 'group.initial.rebalance.delay.ms=0').start()
             cls.addClassCleanup(cls.broker.close)
             cls.address = cls.broker.address
         with Conn(cls.address) as conn:

@@ -8,10 +8,11 @@ import time
 import unittest
 from pathlib import Path
 
-from cgroup_fixture import TIERING, LimitedBroker, NoCgroup
-from cluster_fixture import BARNABASD, Broker, wait_for
-from kafka_client import Conn, text
-from record_batch_builder import batch, batch_of
+from tests.support.cgroup_fixture import TIERING, LimitedBroker, NoCgroup
+from tests.support.cluster import Broker, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABASD
+from tests.support.record_batch_builder import batch, batch_of
 
 MIB = 1 << 20
 BUDGET = 'client.memory.max.bytes'

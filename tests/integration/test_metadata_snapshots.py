@@ -5,8 +5,8 @@ import re
 import shutil
 import unittest
 
-from cluster_fixture import Broker, Cluster
-from test_multi_node_cluster import create, metadata
+from tests.integration.test_multi_node_cluster import create, metadata
+from tests.support.cluster import Broker, Cluster
 
 SMALL = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
          'internal.metadata.log.segment.bytes=20000', 'controller.quorum.fetch.snapshot.max.bytes=300',

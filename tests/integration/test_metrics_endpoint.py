@@ -5,10 +5,10 @@ import socket
 import struct
 import unittest
 
-from cluster_fixture import Broker, Cluster, free_ports, wait_for
-from kafka_client import Conn, text
-from metrics_fixture import Endpoint, commit, find_coordinator, set_quota
-from record_batch_builder import batch, batch_of
+from tests.support.cluster import Broker, Cluster, free_ports, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.metrics_fixture import Endpoint, commit, find_coordinator, set_quota
+from tests.support.record_batch_builder import batch, batch_of
 
 TRAFFIC = 'kafka_server_brokertopicmetrics_'
 

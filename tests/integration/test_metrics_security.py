@@ -7,10 +7,11 @@ import socket
 import subprocess
 import unittest
 
-from certificates import Authority
-from cluster_fixture import Broker, need, read, wait_for
-from kafka_client import Conn
-from metrics_fixture import Endpoint, commit, users_setting
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, read, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.metrics_fixture import Endpoint, commit, users_setting
+from tests.support.programs import need
 
 FAILURES = 'kafka_server_socket_server_metrics_failed_authentication_total{listener="METRICS",networkProcessor="0"}'
 

@@ -8,8 +8,8 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Broker, Cluster
+from tests.support.cluster import Broker, Cluster, free_ports
+from tests.support.programs import BARNABAS, need
 
 NONE, REQUEST_TIMED_OUT, EXISTS = 0, 7, 36
 CREATE_TOPICS, CREATE_TOPICS_VERSION = 19, 4
@@ -213,7 +213,7 @@ class GrowingCluster(unittest.TestCase):
     """A single node to which brokers are added."""
 
     def test_internal_topic_is_reported_until_it_has_replicas_and_a_duplicate_exits(self):
-        servers = cluster_fixture.Cluster(1, 'offsets.topic.num.partitions=2').start()
+        servers = Cluster(1, 'offsets.topic.num.partitions=2').start()
         self.addCleanup(servers.close)
         first, = servers.brokers
 
@@ -224,7 +224,7 @@ class GrowingCluster(unittest.TestCase):
             return broker
 
         def check():
-            return subprocess.run([cluster_fixture.BARNABAS, '-b', first.address, 'cluster', 'check', '--sample', '0'], capture_output=True, text=True)
+            return subprocess.run([BARNABAS, '-b', first.address, 'cluster', 'check', '--sample', '0'], capture_output=True, text=True)
 
         first.kcat('-P', '-t', 't', data=b'a\n')
         first.kcat('-G', 'g', '-X', 'auto.offset.reset=earliest', '-e', 't')
@@ -245,7 +245,7 @@ class DedicatedRoles(unittest.TestCase):
     """Three dedicated controllers and two dedicated brokers."""
 
     def setUp(self):
-        ports = cluster_fixture.free_ports(5)
+        ports = free_ports(5)
         voters = ','.join('%d@127.0.0.1:%d' % (i + 1, ports[i]) for i in range(3))
         common = ['controller.listener.names=CONTROLLER', 'controller.quorum.voters=' + voters]
         self.controllers = [Broker('node.id=%d' % (i + 1), 'process.roles=controller', 'listeners=CONTROLLER://127.0.0.1:%d' % ports[i],
@@ -302,5 +302,5 @@ class DedicatedRoles(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

@@ -14,13 +14,11 @@ import threading
 import time
 import unittest
 
-import cluster_fixture
-import history_checker
-import netns_cluster_fixture
-from kafka_client import Conn
-from cluster_fixture import read
+from tests.support import history_checker, netns_cluster_fixture
+from tests.support.cluster import LineCounter, read
+from tests.support.kafka_client import Conn
+from tests.support.programs import HISTORY_PRODUCER, need
 
-HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 # How many times to inject each fault. 0 selects a short run with only four faults.
 ROUNDS = int(os.environ.get('ROUNDS', '0'))
 SEED = int(os.environ.get('SEED', '1'))
@@ -51,7 +49,7 @@ class Client:
         self.args, self.path, self.end_signal = args, path, end_signal
         with open(path, 'w') as out, open(path + '.stderr', 'w') as stderr:
             self.process = subprocess.Popen(args, stdout=out, stderr=stderr)
-        self.acked = cluster_fixture.LineCounter(path, b'ok ')
+        self.acked = LineCounter(path, b'ok ')
 
     def lines(self):
         """Returns the complete output lines so far."""
@@ -393,6 +391,6 @@ class Namespaces(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     netns_cluster_fixture.enter()
     unittest.main()

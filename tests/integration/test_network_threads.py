@@ -8,12 +8,12 @@ import threading
 import time
 import unittest
 
-import certificates
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import ALWAYS_OFFLOAD, Broker, read, wait_for
-from kafka_client import Conn, Reader, text
-from metrics_fixture import Endpoint
+from tests.support import certificates, record_batch_builder
+from tests.support.cluster import ALWAYS_OFFLOAD, Broker, read, wait_for
+from tests.support.kafka_client import Conn, Reader, text
+from tests.support.metrics_fixture import Endpoint
+from tests.support.programs import need
+from tests.support.resources import close_all
 
 METADATA = 3
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
@@ -32,7 +32,7 @@ def next_response(conn):
 
 class NetworkThreads(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(cluster_fixture.close_all)
+        self.addCleanup(close_all)
 
     def connect(self, broker, tls=None):
         """Returns a connection that may use a network thread, which is decided at the first request."""
@@ -172,5 +172,5 @@ class NetworkThreads(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('taskset', 'openssl')
+    need('taskset', 'openssl')
     unittest.main()

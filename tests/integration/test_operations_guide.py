@@ -10,9 +10,10 @@ import threading
 import unittest
 from pathlib import Path
 
-import guide_steps
-from cluster_fixture import BARNABASD, Broker, Cluster, need
-from test_failover import PARTITIONS, Load
+from tests.integration.test_failover import PARTITIONS, Load
+from tests.support import guide_steps
+from tests.support.cluster import Broker, Cluster
+from tests.support.programs import BARNABASD, need
 
 PAGE, CREATE, RECOVER = 'operations.md', 'A three-node cluster', 'Recovering from a lost quorum'
 METADATA = '__cluster_metadata-0'

@@ -3,10 +3,10 @@ them on followers, where nothing reads them.
 """
 import unittest
 
-from cluster_fixture import KAFKA_TIMEOUTS, Cluster, wait_for
-from damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
-from kafka_client import Conn
-from record_batch_builder import batch
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
+from tests.support.damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
+from tests.support.kafka_client import Conn
+from tests.support.record_batch_builder import batch
 
 RECORDS = batch(40, 1000)  # This is too large for the batch cache.
 

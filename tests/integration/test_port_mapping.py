@@ -8,7 +8,8 @@ has no such probe and fences only on session expiry (KIP-631).
 import re
 import unittest
 
-from cluster_fixture import Broker, Cluster, close_all, free_ports, wait_for
+from tests.support.cluster import Broker, Cluster, free_ports, wait_for
+from tests.support.resources import close_all
 
 SESSION = 'broker.session.timeout.ms=3600000'
 

@@ -26,12 +26,12 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import cluster_fixture
-import disk_image_fixture
-import power_cut_workload as workload
-from cluster_fixture import wait_for
-from metrics_fixture import Endpoint
-from retrying_client import Client, Stopped, split_batches
+from tests.integration import power_cut_workload as workload
+from tests.support import disk_image_fixture
+from tests.support.cluster import Broker, Cluster, wait_for
+from tests.support.metrics_fixture import Endpoint
+from tests.support.programs import need
+from tests.support.retrying_client import Client, Stopped, split_batches
 
 CUTS, CLUSTER_CUTS = (int(os.environ.get(name, 0)) for name in ('CUTS', 'CLUSTER_CUTS'))
 FILE_SYSTEMS = os.environ.get('FILE_SYSTEMS', 'ext4 xfs').split()
@@ -53,7 +53,7 @@ DAMAGE_REPORT = re.compile(r'.*\b(damaged|corrupt|did not replay).*')
 REPLAY_REPORT = re.compile(r'restored \d+ bytes .* from the write-ahead journal')
 
 
-class Node(cluster_fixture.Broker):
+class Node(Broker):
     def __init__(self, *settings):
         self.metrics, self.rng = Endpoint(), random.Random('%d %s' % (SEED, settings[0]))
         super().__init__(self.metrics.setting, *settings)
@@ -84,7 +84,7 @@ class Node(cluster_fixture.Broker):
         return headers
 
 
-class Nodes(cluster_fixture.Cluster):
+class Nodes(Cluster):
     broker_type = Node
 
 
@@ -382,7 +382,7 @@ class PowerCuts(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('prlimit')
+    need('prlimit')
     for reason in filter(None, map(disk_image_fixture.why_unavailable, FILE_SYSTEMS)):
         print('SKIPPED: ' + reason)
         sys.exit(77)

@@ -13,11 +13,12 @@ import unittest
 import urllib.parse
 import urllib.request
 
-from certificates import Authority
-from cluster_fixture import BARNABAS, Broker, Cluster, free_ports, need, read, wait_for
-from kafka_client import Conn
-from metrics_fixture import Endpoint, commit, set_quota, users_setting
-from record_batch_builder import batch
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.metrics_fixture import Endpoint, commit, set_quota, users_setting
+from tests.support.programs import BARNABAS, need
+from tests.support.record_batch_builder import batch
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 ALERTS, ALIASES, DASHBOARD = (ROOT + '/conf/monitoring/' + name for name in ('alerts.yml', 'aliases.yml', 'dashboard.json'))

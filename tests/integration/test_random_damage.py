@@ -13,14 +13,13 @@ import threading
 import time
 import unittest
 
-from cluster_fixture import BARNABASD, KAFKA_TIMEOUTS, Cluster, LineCounter, need, read, wait_for
-from damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
-from kafka_client import Conn
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, LineCounter, read, wait_for
+from tests.support.damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABASD, HISTORY_PRODUCER, TRANSACTION_PRODUCER, need
 
 FLIPS = int(os.environ.get('FLIPS', 42))  # Each kind of file once on each node.
 SEED = int(os.environ.get('SEED', 1))
-HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/release/tests/integration/history_producer')
-TRANSACTION_PRODUCER = os.environ.get('TRANSACTION_PRODUCER', 'build/release/tests/integration/transaction_producer')
 PARTITIONS = 2
 TOPICS = 'plain', 'ledger'
 REPLICATED = ['%s-%d' % (topic, partition) for topic in TOPICS for partition in range(PARTITIONS)] + ['__consumer_offsets-0', '__transaction_state-0']

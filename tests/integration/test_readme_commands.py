@@ -12,7 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-import cluster_fixture
+from tests.support.programs import BARNABAS, BARNABASD, need
 
 ROOT = Path(__file__).resolve().parents[2]
 UNSHARE = ['unshare', '--net', '--pid', '--kill-child', '--mount-proc'] + (['--map-root-user'] if os.geteuid() else [])
@@ -34,12 +34,12 @@ def create_checkout(work):
     for stub in ('bin/cmake', 'tests/run.sh'):
         (work / stub).symlink_to(shutil.which('true'))
     (work / 'conf/debian_packages.sh').write_text((ROOT / 'conf/debian_packages.sh').read_text() + 'packages_need() { :; }\n')
-    (work / 'build/release/broker/barnabasd').symlink_to(os.path.abspath(cluster_fixture.BARNABASD))
-    (work / 'build/release/console/barnabas').symlink_to(os.path.abspath(cluster_fixture.BARNABAS))
+    (work / 'build/release/broker/barnabasd').symlink_to(os.path.abspath(BARNABASD))
+    (work / 'build/release/console/barnabas').symlink_to(os.path.abspath(BARNABAS))
 
 
 def main():
-    cluster_fixture.need('kcat', 'unshare', 'ip')
+    need('kcat', 'unshare', 'ip')
     probe = subprocess.run(UNSHARE + ['ip', 'link', 'set', 'lo', 'up'], capture_output=True, text=True)
     if probe.returncode != 0:
         print('SKIPPED: cannot create namespaces: ' + probe.stderr.strip())

@@ -8,9 +8,9 @@ import struct
 import time
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Cluster
-from test_failover import Load, PARTITIONS
+from tests.integration.test_failover import PARTITIONS, Load
+from tests.support.cluster import Cluster
+from tests.support.programs import need
 
 ALTER, LIST = 45, 46
 
@@ -151,5 +151,5 @@ class Reassign(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

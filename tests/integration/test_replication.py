@@ -3,8 +3,8 @@ import subprocess
 import threading
 import unittest
 
-import cluster_fixture
-from cluster_fixture import Cluster
+from tests.support.cluster import Cluster
+from tests.support.programs import need
 
 SETTINGS = ('default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.num.partitions=3',
             'broker.session.timeout.ms=4000', 'broker.heartbeat.interval.ms=500', 'replica.lag.time.max.ms=5000')
@@ -124,5 +124,5 @@ class Groups(ThreeBrokers):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

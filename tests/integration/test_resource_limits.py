@@ -7,10 +7,11 @@ import socket
 import struct
 import unittest
 
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import Broker, Cluster, read, wait_for
-from kafka_client import Conn
+from tests.support import record_batch_builder
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, free_ports, read, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.programs import need
+from tests.support.resources import close_all
 
 BUDGET_BYTES = 200_000_000
 API_VERSIONS = struct.pack('>ihhih', 10, 18, 0, 1, -1)
@@ -22,7 +23,7 @@ def status_bytes(broker, field):
 
 class ResourceLimits(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(cluster_fixture.close_all)
+        self.addCleanup(close_all)
 
     def connect(self, address, source=None):
         sock = Conn(address, source=source).sock
@@ -42,7 +43,7 @@ class ResourceLimits(unittest.TestCase):
         """Returns the broker and the addresses of its inter-broker and controller listeners."""
         broker = Broker('listener.security.protocol.map=PLAINTEXT:PLAINTEXT,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT',
                         'inter.broker.listener.name=NODES', *settings)
-        broker.address, nodes, controller = ('127.0.0.1:%d' % port for port in cluster_fixture.free_ports(3))
+        broker.address, nodes, controller = ('127.0.0.1:%d' % port for port in free_ports(3))
         broker.settings.append('listeners=PLAINTEXT://%s,NODES://%s,CONTROLLER://%s' % (broker.address, nodes, controller))
         arguments = ['prlimit', '--nofile=%d' % files] + broker.arguments()
         broker.arguments = lambda: arguments
@@ -103,7 +104,7 @@ class ResourceLimits(unittest.TestCase):
         if files < 20000:
             self.skipTest('needs a hard limit of 20,000 open files')
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-        cluster = Cluster(3, 'queued.max.request.bytes=%d' % BUDGET_BYTES, *cluster_fixture.KAFKA_TIMEOUTS).start()
+        cluster = Cluster(3, 'queued.max.request.bytes=%d' % BUDGET_BYTES, *KAFKA_TIMEOUTS).start()
         self.addCleanup(cluster.close)
         with Conn(cluster.broker(1).address) as conn:
             self.assertEqual(conn.create_topic('t', 3, 3), 0)
@@ -144,5 +145,5 @@ class ResourceLimits(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('prlimit')
+    need('prlimit')
     unittest.main()

@@ -9,9 +9,10 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster_fixture import BARNABAS, Cluster, wait_for
-from kafka_client import Conn
-from record_batch_builder import batch_of
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch_of
 
 TOPIC = 'restored-' + 'x' * 200
 CONFLICT = 'lacks the committed offsets'

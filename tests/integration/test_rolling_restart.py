@@ -9,12 +9,11 @@ import signal
 import subprocess
 import unittest
 
-import cluster_fixture
-import history_checker
-from kafka_client import Conn
-from cluster_fixture import Cluster, read
+from tests.support import history_checker
+from tests.support.cluster import Cluster, LineCounter, read
+from tests.support.kafka_client import Conn
+from tests.support.programs import HISTORY_PRODUCER, need
 
-HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/debug/tests/integration/history_producer')
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
 KILLS = int(os.environ.get('KILLS', '2'))
 LONGEST_GAP_S = 3
@@ -44,7 +43,7 @@ class Rolling(unittest.TestCase):
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
                                               'auto.offset.reset=earliest', *('-X' + setting for setting in login), '-G', 'readers', 'h')
                         for name in ('r0', 'r1')}
-        self.acked = {name: cluster_fixture.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
+        self.acked = {name: LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
         self.servers.until('two consumers share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)
 
@@ -127,5 +126,5 @@ class Rolling(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

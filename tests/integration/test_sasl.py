@@ -8,12 +8,13 @@ import subprocess
 import time
 import unittest
 
-from certificates import Authority
-from cluster_fixture import Broker, Cluster, free_ports, need, wait_for
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
-from sasl_clients import (AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, Provider, SaslConn, SigningKey,
-                          bearer_message, key_set, scram_final)
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, Cluster, free_ports, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import need
+from tests.support.record_batch_builder import batch_of
+from tests.support.sasl_clients import (AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, Provider, SaslConn,
+                                        SigningKey, bearer_message, key_set, scram_final)
 
 SCRAM = 'SCRAM-SHA-256'
 PLAIN_USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config'

@@ -8,11 +8,12 @@ import re
 import unittest
 from pathlib import Path
 
-from certificates import Authority
-from cluster_fixture import Cluster, free_ports, need
-from kafka_client import Conn
-from secure_cluster_fixture import PASSWORD, format_node, log_in
-from test_failover import PARTITIONS, Load
+from tests.integration.test_failover import PARTITIONS, Load
+from tests.support.certificates import Authority
+from tests.support.cluster import Cluster, free_ports
+from tests.support.kafka_client import Conn
+from tests.support.programs import need
+from tests.support.secure_cluster_fixture import PASSWORD, format_node, log_in
 
 GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
 

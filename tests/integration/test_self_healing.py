@@ -9,10 +9,10 @@ import subprocess
 import time
 import unittest
 
-import cluster_fixture
-import history_checker
-from kafka_client import Conn
-from rack_cluster_fixture import FILLER, RATE_SETTING, TOPIC, RackCluster
+from tests.support import history_checker
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, need
+from tests.support.rack_cluster_fixture import FILLER, RATE_SETTING, TOPIC, RackCluster
 
 PARTITIONS = int(os.environ.get('PARTITIONS', 30))  # A broker has half of them, which is more than may move at once.
 BATCHES = 3
@@ -64,7 +64,7 @@ class SelfHealing(unittest.TestCase):
     def test_a_drain_outlives_the_console_and_the_controller(self):
         cluster = self.start(RATE_SETTING + '=1')  # The drain cannot finish before the kills.
         before, drained = cluster.placement(), cluster.broker(6)
-        with subprocess.Popen([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, 'broker', 'drain', '6', '--confirm', '6'],
+        with subprocess.Popen([BARNABAS, '-b', cluster.bootstrap, 'broker', 'drain', '6', '--confirm', '6'],
                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env=dict(os.environ, XDG_STATE_HOME=cluster.root)) as console:
             try:
                 cluster.until('a move has started', lambda: any(len(replicas) > 3 for replicas, _ in cluster.placement().values()))
@@ -84,5 +84,5 @@ class SelfHealing(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

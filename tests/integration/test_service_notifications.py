@@ -9,9 +9,9 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from cluster_fixture import Broker, Cluster, wait_for
-from kafka_client import Conn, text
-from record_batch_builder import batch
+from tests.support.cluster import Broker, Cluster, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import batch
 
 
 def log_level(broker):

@@ -6,12 +6,13 @@ import signal
 import socket
 import struct
 import subprocess
+import tempfile
 import time
 import unittest
 
-import cluster_fixture
-from certificates import Authority
-from cluster_fixture import BARNABASD, Broker
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, free_ports
+from tests.support.programs import BARNABASD, need
 
 
 def run(*args, seconds=30):
@@ -73,7 +74,7 @@ class Arguments(unittest.TestCase):
         self.assertIn("unknown argument '--nonsense'", done.stderr)
 
     def test_wrong_setting_names_file_line_key_and_expectation(self):
-        root = cluster_fixture.tempfile.mkdtemp(prefix='barnabas-test.')
+        root = tempfile.mkdtemp(prefix='barnabas-test.')
         path = os.path.join(root, 'b.ini')
         with open(path, 'w') as file:
             file.write('[broker]\nnode.id = 1\nlog.segment.bytes = abc\n')
@@ -89,7 +90,7 @@ class Arguments(unittest.TestCase):
         shutil.rmtree(root)
 
     def test_unsupported_setting_prevents_the_start(self):
-        with cluster_fixture.tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
+        with tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
             for mode in ['--check-config'], []:
                 done = run('--data-dir', root, '--set', 'authorizer.class.name=example.Authorizer', *mode)
                 self.assertEqual(done.returncode, 2)
@@ -102,7 +103,7 @@ class Arguments(unittest.TestCase):
         self.assertRegex(done.stderr, r'^.* 2 ignored.*: num.io.threads, queued.max.requests\n$')
 
     def test_check_config_writes_nothing(self):
-        root = cluster_fixture.tempfile.mkdtemp(prefix='barnabas-test.')
+        root = tempfile.mkdtemp(prefix='barnabas-test.')
         done = run('--check-config', '--data-dir', os.path.join(root, 'd'))
         self.assertEqual(done.returncode, 0)
         self.assertEqual(os.listdir(root), [])
@@ -296,7 +297,7 @@ class Quorum(unittest.TestCase):
                 time.sleep(0.02)
 
     def test_election_and_failover(self):
-        ports = cluster_fixture.free_ports(3)
+        ports = free_ports(3)
         voters = ','.join('%d@127.0.0.1:%d' % (i + 1, port) for i, port in enumerate(ports))
         nodes = {}
         for i, port in enumerate(ports):
@@ -328,5 +329,5 @@ class Signals(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    need('kcat')
     unittest.main()

@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_fixture import BARNABASD, Broker, read
+from tests.support.cluster import Broker, read
+from tests.support.programs import BARNABASD
 
 ID = 'mFZsW4_ASlaEuyGE7pJNvA'
 

@@ -14,11 +14,11 @@ import unittest
 import zlib
 from struct import pack
 
-from cluster_fixture import Broker, wait_for
-from kafka_client import text
-from metrics_fixture import Endpoint
-from share_consumer import take_bytes
-from tenant_fixture import SUBSCRIPTION_CONFIG, TenantCluster, array, compacts, unique, word
+from tests.integration.tenant_fixture import SUBSCRIPTION_CONFIG, TenantCluster, array, compacts, unique, word
+from tests.support.cluster import Broker, wait_for
+from tests.support.kafka_client import text
+from tests.support.metrics_fixture import Endpoint
+from tests.support.share_consumer import take_bytes
 
 ALL_VARIANTS = os.environ.get('ALL_VARIANTS') == '1'
 REACHED = 'barnabas_shared_limit_reached_total{limit="%s"}'

@@ -8,11 +8,11 @@ import ssl
 import subprocess
 import unittest
 
-import certificates
-import cluster_fixture
-import record_batch_builder
-from cluster_fixture import Broker, Cluster, read, wait_for, write_volume
-from kafka_client import Conn
+from tests.support import certificates, record_batch_builder
+from tests.support.cluster import Broker, Cluster, read, wait_for, write_volume
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, need
+from tests.support.resources import close_all
 
 # The fixtures name their client listener PLAINTEXT, whichever protocol it has.
 ALL_TLS = 'listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL'
@@ -35,7 +35,7 @@ class Tls(unittest.TestCase):
         cls.node = cls.ca.issue()
 
     def tearDown(self):
-        cluster_fixture.close_all()
+        close_all()
 
     def start(self, *settings):
         return VerboseBroker(ALL_TLS, *self.ca.settings(self.node), *settings).start()
@@ -133,7 +133,7 @@ class Tls(unittest.TestCase):
         self.assertEqual((done.returncode, done.stderr.count('ERROR')), (2, 1), done.stderr)
 
     def test_the_console_suggests_tls(self):
-        command = [cluster_fixture.BARNABAS, '-b', self.start().address, '--timeout', '0.3', 'topic', 'list']
+        command = [BARNABAS, '-b', self.start().address, '--timeout', '0.3', 'topic', 'list']
         wait_for('the remedy', lambda: 'may require TLS' in subprocess.run(command, capture_output=True, text=True, timeout=60).stderr)
 
     def test_bad_clients_are_refused(self):
@@ -281,5 +281,5 @@ class Tls(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat', 'openssl')
+    need('kcat', 'openssl')
     unittest.main()

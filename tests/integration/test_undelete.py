@@ -4,8 +4,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from backup_fixture import TIERED, BackupCluster, Transaction
-from cluster_fixture import need
+from tests.support.backup_fixture import TIERED, BackupCluster, Transaction
+from tests.support.programs import need
 
 
 class Undelete(unittest.TestCase):

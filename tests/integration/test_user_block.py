@@ -5,11 +5,11 @@ import ssl
 import subprocess
 import unittest
 
-import certificates
-import cluster_fixture
-from cluster_fixture import BARNABAS, Cluster, free_ports, wait_for
-from kafka_client import Conn
-from sasl_clients import PLAIN_MODULE, SaslConn
+from tests.support import certificates
+from tests.support.cluster import Cluster, free_ports, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, need
+from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
 
 
 class UserBlock(unittest.TestCase):
@@ -103,5 +103,5 @@ class UserBlock(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('openssl')
+    need('openssl')
     unittest.main()

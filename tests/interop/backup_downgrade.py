@@ -16,14 +16,14 @@ import tempfile
 import threading
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from self_healing import TIMEOUT_S, Node  # noqa: E402
-from backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction  # noqa: E402
-from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Cluster, free_ports  # noqa: E402
-from differential.tiered_fixture import PLUGIN, Store, local_segments  # noqa: E402
-from kafka_client import Conn  # noqa: E402
-from retrying_client import Client, one_topic  # noqa: E402
-from rolling_upgrade import build_commit  # noqa: E402
+from tests.integration.rolling_upgrade import build_commit
+from tests.interop.differential.tiered_fixture import PLUGIN, Store, local_segments
+from tests.interop.self_healing import TIMEOUT_S, Node
+from tests.support.backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, free_ports
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.retrying_client import Client, one_topic
 
 RECORDS = 20
 POLICY_VIOLATION = 44

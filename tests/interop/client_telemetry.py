@@ -7,8 +7,8 @@ import urllib.request
 
 from confluent_kafka import Producer
 
-from three_broker_compatibility import Tools, stop_all
-from cluster_fixture import Cluster, free_ports, wait_for
+from tests.interop.three_broker_compatibility import Tools, stop_all
+from tests.support.cluster import Cluster, free_ports, wait_for
 
 
 def main():

@@ -19,13 +19,13 @@ import sys
 import threading
 import time
 
-sys.dont_write_bytecode = True
-import compare_console_with_kafka_tools as views  # noqa: E402
-from compare_console_with_kafka_tools import Cluster, Tools, apache_kafka_fixture  # noqa: E402
-from cluster_fixture import BARNABAS, free_ports, view_command  # noqa: E402
-from kafka_client import Conn  # noqa: E402
-from record_batch_builder import batch_of  # noqa: E402
-from voter_changes import Node, voters  # noqa: E402
+from tests.interop import compare_console_with_kafka_tools as views
+from tests.interop.compare_console_with_kafka_tools import Cluster, Tools, apache_kafka_fixture
+from tests.interop.voter_changes import Node, voters
+from tests.support.cluster import free_ports, view_command
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch_of
 
 CLASSES = {'topics': 'TopicCommand', 'configs': 'ConfigCommand', 'groups': 'consumer.group.ConsumerGroupCommand', 'acls': 'AclCommand',
            'offsets': 'GetOffsetShell', 'elect': 'LeaderElectionCommand', 'reassign': 'reassign.ReassignPartitionsCommand',

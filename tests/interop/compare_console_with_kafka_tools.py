@@ -8,14 +8,11 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Cluster, HERE, Tools, java, stop_all  # noqa: E402
-from test_reassign import reassign  # noqa: E402
-sys.path.append(os.path.join(HERE, '..', 'console'))
-import apache_kafka_fixture  # noqa: E402
+from tests.integration.test_reassign import reassign
+from tests.interop.three_broker_compatibility import HERE, Cluster, Tools, java, stop_all
+from tests.support import apache_kafka_fixture
 
 # Disable no-op metadata records and leader rebalancing, so that the cluster state stays constant.
 SETTINGS = ['default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.num.partitions=2', 'offsets.topic.replication.factor=3',

@@ -14,14 +14,10 @@ import re
 import sys
 import zipfile
 
-sys.dont_write_bytecode = True
+from common.wire import schema
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 WIRE = os.path.join(HERE, '..', '..', 'common', 'wire')
-sys.path.insert(0, WIRE)
-
-import schema  # noqa: E402
-
 # Used to strip // comments from Kafka's JSON. It also matches strings, which may contain slashes.
 STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]|\\.)*"|//[^\n]*')
 

@@ -1,9 +1,9 @@
-"""Runs the same checks against tests/console/mock_connect.py (class Mock) and a Kafka Connect worker on barnabasd (class Real)."""
+"""Runs the same checks against tests/support/mock_connect.py (class Mock) and a Kafka Connect worker on barnabasd (class Real)."""
 import unittest
 import urllib.parse
 
-from connect_fixture import Api, Worker, await_value, start_broker
-from mock_connect import BROKEN, INSERT_FIELD, ROOT_CAUSE, SINK, SOURCE, VERSION, MockConnect
+from tests.interop.connect_fixture import Api, Worker, await_value, start_broker
+from tests.support.mock_connect import BROKEN, INSERT_FIELD, ROOT_CAUSE, SINK, SOURCE, VERSION, MockConnect
 
 PARTITION = {'database': 'database-0', 'table': 'table-0'}
 SINK_CONFIG = {'connector.class': SINK, 'topics': 'input'}

@@ -6,9 +6,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from connect_fixture import ROOT, await_value
-from test_readme_commands import create_checkout
-from tmux_driver import Terminal
+from tests.integration.test_readme_commands import create_checkout
+from tests.interop.connect_fixture import ROOT, await_value
+from tests.support.tmux_driver import Terminal
 
 
 def processes_in(folder):

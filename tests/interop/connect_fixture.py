@@ -7,16 +7,14 @@ import http.client
 import json
 import os
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'tests/integration'), str(ROOT / 'tests/console')]
-import cluster_fixture
-from apache_kafka_fixture import JVM_OPTIONS
+from tests.support.apache_kafka_fixture import JVM_OPTIONS
+from tests.support.cluster import Broker
 
+ROOT = Path(__file__).resolve().parents[2]
 CONNECTORS = ROOT / 'conf/demo/connectors'
 
 
@@ -86,7 +84,7 @@ def compile_connectors():
     return classes
 
 
-class Worker(cluster_fixture.Broker):
+class Worker(Broker):
     """A distributed worker. Workers with the same brokers form one cluster. Settings have the form KEY=VALUE."""
 
     def __init__(self, bootstrap, *settings):
@@ -120,4 +118,4 @@ class Worker(cluster_fixture.Broker):
 
 
 def start_broker():
-    return cluster_fixture.Broker('group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=1').start()
+    return Broker('group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=1').start()

@@ -10,10 +10,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from connect_fixture import Worker, await_value, start_broker
-from cluster_fixture import BARNABAS
-from mock_connect import BROKEN, SINK, SOURCE
-from tmux_driver import Terminal
+from tests.interop.connect_fixture import Worker, await_value, start_broker
+from tests.support.mock_connect import BROKEN, SINK, SOURCE
+from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 SECRETS = {'connection.password': 'SECRET1', 'unlock.phrase': 'SECRET2',
            'transforms': 's', 'transforms.s.type': 'shop.Sign', 'transforms.s.salt': 'SECRET3'}

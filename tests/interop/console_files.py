@@ -3,12 +3,10 @@
 compare_console_with_kafka_tools.py.
 """
 import json
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from compare_console_with_kafka_tools import Tools  # noqa: E402
-from test_kafka_files import Fixture, entry  # noqa: E402
+from tests.console.test_kafka_files import Fixture, entry
+from tests.interop.compare_console_with_kafka_tools import Tools
 
 REASSIGN, GROUPS = 'reassign.ReassignPartitionsCommand', 'consumer.group.ConsumerGroupCommand'
 

@@ -16,14 +16,13 @@ import sys
 import uuid
 from pathlib import Path
 
-from three_broker_compatibility import Tools
-from cluster_fixture import BARNABAS, Cluster, wait_for
-from differential.protocol_codec import load_apis
+from tests.interop.three_broker_compatibility import Tools
+from tests.support.apache_kafka_fixture import ApacheCluster
+from tests.support.cluster import Cluster, wait_for
+from tests.support.programs import BARNABAS
+from tests.support.protocol_codec import load_apis
 
-sys.path.insert(0, str(Path(__file__).parent.parent / 'console'))
 os.environ['APACHE_KAFKA_JARS'] = os.environ['JARS']
-from apache_kafka_fixture import ApacheCluster  # noqa: E402
-
 APIS = load_apis(os.environ['JARS'])
 TOOLS = {'kafka-share-groups.sh': 'consumer.group.ShareGroupCommand', 'kafka-streams-groups.sh': 'streams.StreamsGroupCommand'}
 SETTINGS = ('offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1',

@@ -15,8 +15,8 @@ import threading
 
 from confluent_kafka import Consumer, Producer
 
-from mixed_transactions import CLUSTER_ID, KAFKA, move_leader
-from three_broker_compatibility import Apache, Cluster, Tools, cluster_fixture, java, stop_all
+from tests.interop.mixed_transactions import CLUSTER_ID, KAFKA, move_leader
+from tests.interop.three_broker_compatibility import Apache, Cluster, Tools, cluster_fixture, java, stop_all
 
 PARTITIONS = 8
 TIMEOUT_S = 120

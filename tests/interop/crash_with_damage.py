@@ -14,12 +14,12 @@ import subprocess
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from cluster_fixture import Cluster, LineCounter, need, read  # noqa: E402
-from damage_fixture import files_of  # noqa: E402
-from retrying_client import Client  # noqa: E402
-from s3_server import S3Server, ServerMissing  # noqa: E402
-from share_consumer import ShareConsumer  # noqa: E402
+from tests.support.cluster import Cluster, LineCounter, read
+from tests.support.damage_fixture import files_of
+from tests.support.programs import need
+from tests.support.retrying_client import Client
+from tests.support.s3_server import S3Server, ServerMissing
+from tests.support.share_consumer import ShareConsumer
 
 FILES = ['ledger-0/*.log', 'ledger-0/*.log', 'ledger-0/*.snapshot', 'ledger-0/*.txn*', 'ledger-0/*index', '*-0/leader-epoch-checkpoint',
          'table-0/*.log', '__transaction_state-0/*.log', '__share_group_state-0/*.log', '__remote_log_metadata-0/*.log', '*-offset-checkpoint']

@@ -10,16 +10,11 @@ import os
 import re
 import struct
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import three_broker_compatibility  # noqa: E402
-from kafka_client import Conn, text  # noqa: E402
-from three_broker_compatibility import cluster_fixture, create  # noqa: E402
-import streams_group_records  # noqa: E402
+from tests.interop import streams_group_records, three_broker_compatibility
+from tests.interop.three_broker_compatibility import cluster_fixture, create
+from tests.support.kafka_client import Conn, text
 
 KEYS = 60
 IN_TRANSACTION = 50  # Records per transaction in python/transactional_producer.py.

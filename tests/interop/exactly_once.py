@@ -20,11 +20,11 @@ import time
 
 from confluent_kafka import Producer
 
-from three_broker_compatibility import HERE, JAVA, Cluster, java_command, stop_and_check
-from cluster_fixture import read, wait_for
-from differential.broker_fixtures import Connection
-from differential.protocol_codec import load_apis
-from kafka_client import Conn
+from tests.interop.differential.broker_fixtures import Connection
+from tests.interop.three_broker_compatibility import HERE, JAVA, Cluster, java_command, stop_and_check
+from tests.support.cluster import read, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.protocol_codec import load_apis
 
 PARTITIONS = 3
 TIMEOUT_S = 240

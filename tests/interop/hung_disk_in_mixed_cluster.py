@@ -5,15 +5,13 @@ The broker leads one partition and follows the other. Both must be served again 
 This needs root, and the same environment variables as three_broker_compatibility.py.
 """
 import contextlib
-import sys
 import time
 import types
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Apache, Broker, Cluster, Tools, cluster_fixture  # noqa: E402
-import disk_image_fixture  # noqa: E402
-from kafka_client import Conn  # noqa: E402
-from light_traffic import Traffic  # noqa: E402
+from tests.interop.three_broker_compatibility import Apache, Broker, Cluster, Tools, cluster_fixture
+from tests.support import disk_image_fixture
+from tests.support.kafka_client import Conn
+from tests.support.light_traffic import Traffic
 
 CLUSTER_ID, TOPIC = 'MkU3OEVBNTcwNTJENDM2Qg', 'mixed'
 wait_for = cluster_fixture.wait_for

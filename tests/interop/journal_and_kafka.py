@@ -11,13 +11,10 @@ import re
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-from data_dir_compatibility import Kafka, cluster_fixture, create  # noqa: E402
-import disk_image_fixture  # noqa: E402
-from kafka_client import Conn  # noqa: E402
-from record_batch_builder import batch_of  # noqa: E402
+from tests.interop.data_dir_compatibility import Kafka, cluster_fixture, create
+from tests.support import disk_image_fixture
+from tests.support.kafka_client import Conn
+from tests.support.record_batch_builder import batch_of
 
 JOURNAL = '.barnabas-journal'
 NOT_REPLAYED = 'did not replay the write-ahead journal'

@@ -7,10 +7,10 @@ reads from a snapshot. differential/sasl.py covers tokens that Kafka made. run.s
 import os
 import re
 
-from three_broker_compatibility import TRIMMED, Apache, Tools
-from cluster_fixture import Cluster, wait_for
-from kdc_fixture import Kdc
-from sasl_clients import SCRAM_MODULE
+from tests.interop.three_broker_compatibility import TRIMMED, Apache, Tools
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kdc_fixture import Kdc
+from tests.support.sasl_clients import SCRAM_MODULE
 
 CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 

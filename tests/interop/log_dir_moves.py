@@ -7,13 +7,11 @@ It needs the same environment variables as three_broker_compatibility.py, and th
 import glob
 import json
 import os
-import sys
 import types
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Cluster, Tools  # noqa: E402
-from differential.broker_fixtures import Connection, apache_kafka_fixture, cluster_fixture  # noqa: E402
-from differential.protocol_codec import load_apis  # noqa: E402
+from tests.interop.differential.broker_fixtures import Connection, apache_kafka_fixture, cluster_fixture
+from tests.interop.three_broker_compatibility import Cluster, Tools
+from tests.support.protocol_codec import load_apis
 
 THROTTLE, CORDONED = 'replica.alter.log.dirs.io.max.bytes.per.second', 'cordoned.log.dirs'
 RECORDS = b''.join(b'%0999d\n' % number for number in range(12000))

@@ -19,11 +19,12 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
-from three_broker_compatibility import Tools, java, java_command
-import guide_steps
-from certificates import Authority
-from cluster_fixture import BARNABAS, BARNABASD, Broker, Cluster, wait_for
-from secure_cluster_fixture import AUTHORIZER, MECHANISM, PASSWORD, jaas, log_in
+from tests.interop.three_broker_compatibility import Tools, java, java_command
+from tests.support import guide_steps
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, Cluster, wait_for
+from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.secure_cluster_fixture import AUTHORIZER, MECHANISM, PASSWORD, jaas, log_in
 
 PREPARE, REPLACE, RETURN = 'Prepare the cluster', 'Replace a node', 'Return a node to Kafka'
 PARTITIONS = 3

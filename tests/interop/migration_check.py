@@ -9,9 +9,10 @@ import subprocess
 import zlib
 from pathlib import Path
 
-from three_broker_compatibility import Apache, Tools
-from certificates import PASSWORD, Authority
-from cluster_fixture import BARNABAS, free_ports, wait_for
+from tests.interop.three_broker_compatibility import Apache, Tools
+from tests.support.certificates import PASSWORD, Authority
+from tests.support.cluster import free_ports, wait_for
+from tests.support.programs import BARNABAS
 
 CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 

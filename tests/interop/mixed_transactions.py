@@ -12,7 +12,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from three_broker_compatibility import Apache, Cluster, Tools, stop_all
+from tests.interop.three_broker_compatibility import Apache, Cluster, Tools, stop_all
 
 CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 KAFKA = 4

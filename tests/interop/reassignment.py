@@ -7,11 +7,9 @@ import json
 import os
 import re
 import signal
-import sys
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Cluster, Load, Tools, stop_all  # noqa: E402
-from test_reassign import reassign as send_reassignment  # noqa: E402
+from tests.integration.test_reassign import reassign as send_reassignment
+from tests.interop.three_broker_compatibility import Cluster, Load, Tools, stop_all
 
 
 def replica_lists(tools, at, topic):

@@ -7,11 +7,9 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Cluster, Tools, stop_all  # noqa: E402
+from tests.interop.three_broker_compatibility import Cluster, Tools, stop_all
 
 RECORD_BYTES, RECORDS = 4000, 3000
 RATE = 1000000

@@ -10,8 +10,8 @@ import os
 import subprocess
 import sys
 
-from s3_listing import run_cases
-from s3_server import ACCESS_KEY, SECRET_KEY, S3Server, ServerMissing
+from tests.interop.s3_listing import run_cases
+from tests.support.s3_server import ACCESS_KEY, SECRET_KEY, S3Server, ServerMissing
 
 STORAGE = 'rsm.config.storage.'
 

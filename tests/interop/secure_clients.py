@@ -15,13 +15,12 @@ import subprocess
 import sys
 from pathlib import Path
 
-from three_broker_compatibility import HERE, Tools, java_command
-
-from certificates import Authority
-from cluster_fixture import Broker, free_ports, read, wait_for
-from kafka_client import Conn
-from sasl_clients import AUDIENCE, ISSUER, PLAIN_MODULE, SigningKey, key_set
-from secure_cluster_fixture import AUTHORIZER, PASSWORD, jaas
+from tests.interop.three_broker_compatibility import HERE, Tools, java_command
+from tests.support.certificates import Authority
+from tests.support.cluster import Broker, free_ports, read, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.sasl_clients import AUDIENCE, ISSUER, PLAIN_MODULE, SigningKey, key_set
+from tests.support.secure_cluster_fixture import AUTHORIZER, PASSWORD, jaas
 
 MECHANISMS = ('PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER')
 METHODS = ('TLS', 'MTLS') + MECHANISMS

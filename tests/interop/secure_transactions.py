@@ -3,14 +3,10 @@
 
 The inter-broker user is not a super user, so marker and verification requests are authorized too. Needs confluent-kafka.
 """
-import os
-import sys
-
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from cluster_fixture import wait_for
-from secure_cluster_fixture import PASSWORD, SecureCluster, jaas
+from tests.support.cluster import wait_for
+from tests.support.secure_cluster_fixture import PASSWORD, SecureCluster, jaas
 
 TIMEOUT = 60
 PARTITIONS = 3

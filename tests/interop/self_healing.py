@@ -16,12 +16,12 @@ import sys
 import time
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Tools, checkpoints, java_command  # noqa: E402
-from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Broker, Cluster, wait_for  # noqa: E402
-from kafka_client import Conn, text  # noqa: E402
-from record_batch_builder import batch_of  # noqa: E402
-from rolling_upgrade import build_commit  # noqa: E402
+from tests.integration.rolling_upgrade import build_commit
+from tests.interop.three_broker_compatibility import Tools, checkpoints, java_command
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.record_batch_builder import batch_of
 
 PARTITIONS, BATCHES, DRAINED = 6, 5, 3
 TIMEOUT_S = 300

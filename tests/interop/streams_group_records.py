@@ -2,10 +2,10 @@
 import os
 import types
 
-from cluster_fixture import wait_for
-from differential.broker_fixtures import Connection
-from differential.compare_responses import compare
-from differential.protocol_codec import load_apis
+from tests.interop.differential.broker_fixtures import Connection
+from tests.interop.differential.compare_responses import compare
+from tests.support.cluster import wait_for
+from tests.support.protocol_codec import load_apis
 
 SETTINGS = ('group.streams.initial.rebalance.delay.ms=0', 'group.streams.assignment.interval.ms=0', 'group.streams.num.standby.replicas=1',
             'group.streams.session.timeout.ms=3600000', 'group.streams.max.session.timeout.ms=3600000')

@@ -20,14 +20,11 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
+import tests.support.cluster
+from tests.integration.test_multi_node_cluster import create
+from tests.support.cluster import LIVE, Broker, Cluster, free_ports
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', 'integration'))
-
-import cluster_fixture  # noqa: E402
-from cluster_fixture import Broker, Cluster  # noqa: E402
-from test_multi_node_cluster import create  # noqa: E402
-
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
 LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/read_log_from_kafka')
 JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.showDateTime=true',
@@ -286,7 +283,7 @@ class Apache:
 
     def __init__(self, node_id, cluster_id, tools, *settings, args=()):
         self.node_id, self.process, self.starts = node_id, None, 0
-        self.port, = cluster_fixture.free_ports(1)
+        self.port, = free_ports(1)
         self.address = '127.0.0.1:%d' % self.port
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
         self.data = [os.path.join(self.root, name) for name in ('data-a', 'data-b')]
@@ -298,7 +295,7 @@ class Apache:
                                   'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', '']
                                  + [setting.replace('LISTENER', listener).replace('ADDRESS', self.address) + '\n' for setting in settings]))
         tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *args)
-        cluster_fixture.LIVE.append(self)
+        LIVE.append(self)
 
     def start(self):
         self.starts += 1
@@ -311,7 +308,7 @@ class Apache:
             time.sleep(0.1)
 
     def log(self):
-        return cluster_fixture.read(self.log_path)
+        return tests.support.cluster.read(self.log_path)
 
     def segment(self, topic, partition):
         """The path of the partition's first segment."""
@@ -334,7 +331,7 @@ class Apache:
         if self.process is not None:
             self.kill9()
         shutil.rmtree(self.root, ignore_errors=True)
-        cluster_fixture.LIVE.remove(self)
+        LIVE.remove(self)
 
 
 class Load:
@@ -345,17 +342,17 @@ class Load:
         self.acked = tempfile.NamedTemporaryFile('r', prefix='barnabas-test.')
         with open(self.acked.name, 'w') as out:
             self.process = subprocess.Popen([SEQUENCE_PRODUCER, bootstrap, topic, '1000000', '1000', '2'], stdout=out, stderr=subprocess.DEVNULL)
-        cluster_fixture.LIVE.append(self)
+        LIVE.append(self)
 
     def close(self):
         self.process.kill()
         self.process.wait()
-        cluster_fixture.LIVE.remove(self)
+        LIVE.remove(self)
 
     def end(self):
         """Stops the producer, checks that every record is stored once and in order, and returns the record count."""
         end = time.monotonic() + 60
-        while len(cluster_fixture.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
+        while len(tests.support.cluster.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
             time.sleep(0.05)  # Let the producer reach 2000 acknowledged records before stopping it.
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(60) == 0
@@ -410,7 +407,7 @@ def test_kafka_joins_barnabas():
                       'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', *TRIMMED).start()
     tools = Tools()
     trim_metadata_log(servers)
-    cluster_id = re.search(r'^cluster\.id=(.+)$', cluster_fixture.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M)
+    cluster_id = re.search(r'^cluster\.id=(.+)$', tests.support.cluster.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M)
     apache = Apache(4, cluster_id.group(1), tools, 'process.roles=broker', 'listeners=LISTENER', 'min.insync.replicas=2',
                     'controller.quorum.voters=' + ','.join('%d@%s' % (b.node_id, b.controller_address) for b in servers.brokers),
                     'offsets.topic.replication.factor=3')
@@ -486,7 +483,7 @@ def check_new_topics(apache, ours, prefix):
 def test_barnabas_joins_kafka():
     """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
     tools = Tools()
-    controller = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
+    controller = '127.0.0.1:%d' % free_ports(1)[0]
     cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
     apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
                     'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000')
@@ -528,7 +525,7 @@ def test_barnabas_joins_kafka():
 
 def logs_of(broker):
     """Returns the broker's log output, as one string for each time that it was started."""
-    return [cluster_fixture.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
+    return [tests.support.cluster.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
 
 
 def stop_and_check(broker):

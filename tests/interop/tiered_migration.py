@@ -16,9 +16,9 @@ import types
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from differential.broker_fixtures import CLUSTER_ID, TIMEOUT_MS, Connection, apache_kafka_fixture, cluster_fixture
-from differential.protocol_codec import load_apis
-from differential.tiered_fixture import Store, local_segments
+from tests.interop.differential.broker_fixtures import CLUSTER_ID, TIMEOUT_MS, Connection, apache_kafka_fixture, cluster_fixture
+from tests.interop.differential.tiered_fixture import Store, local_segments
+from tests.support.protocol_codec import load_apis
 
 JARS = apache_kafka_fixture.JARS = os.environ['JARS']
 APIS = load_apis(JARS)

@@ -11,11 +11,10 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from cluster_fixture import Cluster  # noqa: E402
-from record_batch_builder import batch_of  # noqa: E402
-from retrying_client import Client, fast_crc32c  # noqa: E402
-from s3_server import S3Server, ServerMissing  # noqa: E402
+from tests.support.cluster import Cluster
+from tests.support.record_batch_builder import batch_of
+from tests.support.retrying_client import Client, fast_crc32c
+from tests.support.s3_server import S3Server, ServerMissing
 
 MIB = 1 << 20
 BATCH_BYTES = 250000

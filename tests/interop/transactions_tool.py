@@ -4,9 +4,9 @@ import time
 
 from confluent_kafka import Producer
 
-from exactly_once import SETTINGS, TIMEOUT_S, InspectedCluster
-from three_broker_compatibility import Tools, stop_all
-from differential.batch_codec import encode_batch, new_batch
+from tests.interop.differential.batch_codec import encode_batch, new_batch
+from tests.interop.exactly_once import SETTINGS, TIMEOUT_S, InspectedCluster
+from tests.interop.three_broker_compatibility import Tools, stop_all
 
 TRANSACTIONAL = 0x10
 HANGING_PRODUCER = 987654

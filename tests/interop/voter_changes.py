@@ -8,13 +8,11 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 
-sys.dont_write_bytecode = True
-from three_broker_compatibility import Apache, Tools  # noqa: E402
-import cluster_fixture  # noqa: E402
-from cluster_fixture import Broker, Cluster  # noqa: E402
-from test_multi_node_cluster import create  # noqa: E402
+from tests.integration.test_multi_node_cluster import create
+from tests.interop.three_broker_compatibility import Apache, Tools
+from tests.support.cluster import Broker, Cluster, free_ports, read
+from tests.support.programs import BARNABASD
 
 KRAFT_VERSION = r'kraft.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: %d'
 CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
@@ -34,12 +32,12 @@ class Node(Broker):
             file.write('\n'.join(self.settings + ['log.dirs=' + self.data, '']))
 
     def format(self, *args):
-        subprocess.run([cluster_fixture.BARNABASD, 'format', *self.arguments()[1:], '--cluster-id', CLUSTER_ID, *args], check=True,
+        subprocess.run([BARNABASD, 'format', *self.arguments()[1:], '--cluster-id', CLUSTER_ID, *args], check=True,
                        capture_output=True)
         return self
 
     def directory(self):
-        return re.search(r'^directory\.id=(.+)$', cluster_fixture.read(os.path.join(self.data, 'meta.properties')), re.M).group(1)
+        return re.search(r'^directory\.id=(.+)$', read(os.path.join(self.data, 'meta.properties')), re.M).group(1)
 
 
 def voters(output):
@@ -56,7 +54,7 @@ def metadata_files(data, suffix):
 
 
 def test_add_and_remove(tools):
-    ports = cluster_fixture.free_ports(6)
+    ports = free_ports(6)
     bootstrap = ','.join('127.0.0.1:%d' % port for port in ports[3:])
     nodes = [Node(i + 1, (ports[i], ports[3 + i]), bootstrap) for i in range(3)]
     nodes[0].format('--standalone')
@@ -148,8 +146,8 @@ def test_upgrade_from_static(tools):
     tools.until(KRAFT_VERSION % 1, 'FeatureCommand', *at, 'describe')
     servers.broker(2).kill9()
     servers.broker(2).start()
-    cluster_id = re.search(r'^cluster\.id=(.+)$', cluster_fixture.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M).group(1)
-    ports = tuple(cluster_fixture.free_ports(2))
+    cluster_id = re.search(r'^cluster\.id=(.+)$', read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M).group(1)
+    ports = tuple(free_ports(2))
     fourth = Node(4, ports, ','.join(b.controller_address for b in servers.brokers))
     fourth.format('--no-initial-controllers', '--cluster-id', cluster_id).start()
     tools.until('Added controller 4', 'MetadataQuorumCommand', *at, '--command-config', fourth.properties, 'add-controller')

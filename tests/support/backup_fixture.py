@@ -7,10 +7,11 @@ import struct
 import subprocess
 import threading
 
-from cluster_fixture import BARNABAS, KAFKA_TIMEOUTS, Cluster
-from kafka_client import text
-from record_batch_builder import batch_of
-from retrying_client import GROUP, TRANSACTION, Client, one_topic
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
+from tests.support.kafka_client import text
+from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch_of
+from tests.support.retrying_client import GROUP, TRANSACTION, Client, one_topic
 
 OFFSET_COMMIT, OFFSET_FETCH, INIT_PRODUCER_ID, ADD_PARTITIONS_TO_TXN, END_TXN = 8, 9, 22, 24, 26
 TARGET = 'remote.backup.target.ms=1000'

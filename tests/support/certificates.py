@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from cluster_fixture import read
+from tests.support.cluster import read
 
 PASSWORD = 'store-secret'
 NEW_KEY = {'ec': ('-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'), 'rsa': ('-newkey', 'rsa:2048')}

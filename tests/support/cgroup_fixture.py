@@ -4,7 +4,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from cluster_fixture import KAFKA_TIMEOUTS, Broker, read
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, read
 
 ROOT = Path('/sys/fs/cgroup')
 TIERING = ('remote.log.storage.system.enable=true', 'remote.log.manager.task.interval.ms=500', 'log.retention.check.interval.ms=1000')

@@ -1,30 +1,36 @@
-"""Starts and stops broker processes for tests. Remaining brokers are killed when the script exits."""
-import atexit
+"""Starts nodes and clusters. What they run (software.py) and where they run (hosts.py) are parameters.
+
+Nodes are killed and their files removed automatically; see resources.py.
+"""
+import collections
 import errno
 import json
 import os
 import random
+import shlex
 import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 
-BARNABASD = os.environ.get('BARNABASD', 'build/release/broker/barnabasd')
-BARNABAS = os.environ.get('BARNABAS', 'build/release/console/barnabas')
-# The console with --mock and --script, from the same build directory.
-CONSOLE_DRIVER = os.path.abspath(os.path.join(os.path.dirname(BARNABAS), '../tests/console/console_driver'))
-# Forces num.network.threads, whose default depends on the number of cores, and uses the threads whatever the load.
-NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
+from tests.support import resources
+from tests.support.hosts import Clock, Network, SmallDisk
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABAS
+from tests.support.software import CLUSTER_ID, THIS_BUILD
+from tests.support.tmux_driver import Terminal
+
+# Uses the network threads whatever the load.
 ALWAYS_OFFLOAD = 'network.threads.min.load.percent=0'
 # Lets the controller drain and fill brokers until the host's disk is 94 % full.
 ANY_DISK_USAGE = 'self.healing.disk.threshold.percent=99'
 # Setting these defaults explicitly turns off the faster failure detection. A broker that is delayed for a few seconds
 # then keeps its leaderships and stays in its ISRs.
 KAFKA_TIMEOUTS = ('broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=30000')
-LIVE = []
+DEFAULT_SETTINGS = []  # These precede the settings of each new node. The marker network_threads sets them.
+CLOSED_LOGS = collections.deque(maxlen=10)  # Keeps the logs of closed nodes for the report of a failed test.
 
 
 def read(path):
@@ -50,15 +56,25 @@ def write_volume(folder, files):
         shutil.rmtree(previous)
 
 
+def open_logs():
+    """Returns (title, end of the log) for each node that has been started and is not closed."""
+    return [node.log_section() for node in resources.OPEN if isinstance(node, Broker) and node.starts > 0]
+
+
 def wait_for(description, condition, seconds=60):
-    """Polls until the condition returns a true value, and returns that value."""
+    """Polls until the condition returns a true value, and returns that value.
+
+    A condition that starts a program takes CPU time from the nodes, so a slow condition is polled less often.
+    """
     end = time.monotonic() + seconds
-    while not (result := condition()):
+    while True:
+        started = time.monotonic()
+        if result := condition():
+            return result
         if time.monotonic() > end:
-            logs = ''.join('\nnode %d:\n%s' % (node.node_id, node.log()[-2000:]) for node in LIVE if node.starts > 0)
+            logs = ''.join('\n%s:\n%s' % (title, log[-2000:]) for title, log in open_logs())
             raise AssertionError('timed out after %d s waiting for: %s%s' % (seconds, description, logs))
-        time.sleep(0.02)
-    return result
+        time.sleep(min(0.02 + 4 * (time.monotonic() - started), 0.25))
 
 
 class LineCounter:
@@ -108,8 +124,8 @@ def free_ports(count):
     """Returns `count` distinct unused ports below the kernel's ephemeral range.
 
     While a broker is down, the kernel could give a port in that range to an outgoing connection, and the broker
-    could then not restart. Until this process ends, no other call in any test returns these ports, even if they
-    are not bound.
+    could then not restart. Until the calling test or fixture ends, no other call in any process returns these ports, even if
+    they are not bound.
     """
     first_ephemeral = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
     ports = []
@@ -125,34 +141,72 @@ def free_ports(count):
             if error.errno != errno.EADDRINUSE:
                 raise
         else:
-            reservation.detach()  # The descriptor stays open.
+            resources.register(reservation)
             ports.append(port)
     return ports
 
 
 class Broker:
-    """A barnabasd process on loopback with a temporary data directory."""
+    """A node with a temporary data directory. Its attributes may be changed between starts.
 
-    def __init__(self, *settings, data_dir=None):
+    settings    KEY=VALUE strings. The last value of a key counts.
+    software    THIS_BUILD, older_release() or KAFKA.
+    host        One of a Network's hosts. By default the node uses free ports on loopback.
+    own_clock   Gives the node a Clock, `clock`.
+    disk_bytes  Puts the data directory on a SmallDisk, `disk`.
+    """
+
+    def __init__(self, *settings, software=THIS_BUILD, host=None, own_clock=False, disk_bytes=None, data_dir=None):
+        assert not (disk_bytes and data_dir), 'disk_bytes and data_dir exclude each other'
+        self.software, self.host = software, host
+        self.disk = SmallDisk(disk_bytes) if disk_bytes else None
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        self.data = data_dir or os.path.join(self.root, 'data')
+        self.clock = Clock(self.root) if own_clock else None
+        self.data = self.disk.path if self.disk else data_dir or os.path.join(self.root, 'data')
         self.more_dirs = []  # Log directories in addition to `data`.
         self.log_dir = self.root  # The directory for the log messages.
-        self.port = free_ports(1)[0]
-        self.address = '127.0.0.1:%d' % self.port
-        self.settings = (['num.network.threads=' + NETWORK_THREADS, ALWAYS_OFFLOAD] if NETWORK_THREADS else []) + list(settings)
+        self.port, self.controller_port = (9092, 9093) if host else free_ports(2)
+        ip_address = host.ip_address if host else '127.0.0.1'
+        self.address = '%s:%d' % (ip_address, self.port)
+        self.controller_address = '%s:%d' % (ip_address, self.controller_port)
+        self.settings = [*DEFAULT_SETTINGS, *settings]
         self.node_id = int(dict(setting.split('=', 1) for setting in settings).get('node.id', 1))
+        self.config_file = None  # A file that replaces `settings`, `address` and the directories.
+        self.cluster_id, self.format_args = CLUSTER_ID, []  # For format().
+        self.wrapper = []  # A command that executes the node's command, such as ['prlimit', '--nofile=64'].
+        self.options = []  # Further arguments, such as '--verbose'.
+        self.environment = {}  # Further variables.
+        self.preload = []  # Libraries for LD_PRELOAD.
         self.process = None
         self.starts = 0
-        LIVE.append(self)
+        resources.register(self)
+
+    def on_host(self, command):
+        """Returns a command that runs `command` with the node's host, clock and environment."""
+        variables, preload = dict(self.environment), list(self.preload)
+        asan_options = [variables.get('ASAN_OPTIONS', os.environ.get('ASAN_OPTIONS', '')), 'verify_asan_link_order=0']
+        if self.clock:
+            variables.update(self.clock.environment)
+            preload.append(self.clock.library)
+            asan_options.append(self.clock.ASAN_OPTION)
+        if preload:
+            variables.update(LD_PRELOAD=':'.join(preload), ASAN_OPTIONS=':'.join(asan_options))
+        env = ['env', *('%s=%s' % pair for pair in variables.items())] if variables else []
+        return [*(self.host.prefix if self.host else []), *self.wrapper, *env, *command]
 
     def arguments(self):
-        args = [BARNABASD, '--data-dir', ','.join([self.data, *self.more_dirs]), '--set', 'listeners=PLAINTEXT://' + self.address]
-        for setting in self.settings:
-            args += ['--set', setting]
-        return args
+        return self.on_host(self.software.command(self) + self.options)
+
+    def format(self, *options):
+        """Formats the log directories. The first start() does so if the node runs Kafka or has `format_args`."""
+        command = [*self.software.format_command(self), '--cluster-id', self.cluster_id, *self.format_args, *options]
+        done = subprocess.run(self.on_host(command), capture_output=True, text=True)
+        assert done.returncode == 0, 'node %d could not be formatted:\n%s%s' % (self.node_id, done.stdout, done.stderr)
+        return self
 
     def start(self, wait=True):
+        if self.starts == 0 and self.software.needs_format(self) and not os.path.exists(os.path.join(self.data, 'meta.properties')):
+            self.format()
         self.starts += 1
         self.out_path = os.path.join(self.root, 'out.%d' % self.starts)
         self.log_path = os.path.join(self.log_dir, 'log.%d' % self.starts)
@@ -162,12 +216,27 @@ class Broker:
             self.wait_ready()
         return self
 
-    def wait_ready(self, seconds=60):
-        end = time.monotonic() + seconds
-        while 'address' not in read(self.out_path):
-            if self.process.poll() is not None or time.monotonic() > end:
-                raise AssertionError('broker did not start:\n' + self.log())
-            time.sleep(0.01)
+    def wait_ready(self, seconds=None):
+        end = time.monotonic() + (seconds or self.software.start_timeout_s)
+        while not self.software.is_ready(self):
+            if not self.is_running() or time.monotonic() > end:
+                raise AssertionError('node %d did not start:\n%s' % (self.node_id, (self.out() + self.log())[-20000:]))
+            time.sleep(self.software.poll_interval_s)
+
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def connect(self, **options):
+        return Conn(self.address, **options)
+
+    def log_section(self):
+        title = 'log of node %d (%s), start %d' % (self.node_id, self.address, self.starts)
+        try:
+            with open(self.log_path, 'rb') as file:
+                file.seek(max(os.path.getsize(self.log_path) - 6000, 0))
+                return title, file.read().decode(errors='replace')
+        except OSError as error:  # Some tests put the log on a disk that they break.
+            return title, str(error)
 
     def log(self):
         return read(self.log_path)
@@ -189,12 +258,13 @@ class Broker:
         return self.process.wait(seconds)
 
     def close(self):
-        if self.process is not None and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
+        resources.unregister(self)
+        if self.is_running():
+            self.kill9()
+        if self.starts > 0 and os.path.exists(self.root):
+            CLOSED_LOGS.append(self.log_section())
         shutil.rmtree(self.root, ignore_errors=True)
-        if self in LIVE:
-            LIVE.remove(self)
+        resources.close(self.disk)
 
     def kcat(self, *args, data=None, seconds=120):
         done = subprocess.run(['kcat', '-b', self.address] + list(args), input=data, capture_output=True,
@@ -213,25 +283,34 @@ class Broker:
 
 
 class Cluster:
-    """A cluster of combined broker/controller nodes on loopback. `brokers` is ordered by node id."""
-    broker_type = Broker
+    """Nodes with the ids 1 to `count` and a static quorum. `brokers` is ordered by node id.
+
+    controllers   The number of nodes that are also controllers; by default all.
+    own_hosts     Runs each node on its own host of a new Network, `network`.
+    node_options  The options of each Broker: software, own_clock and disk_bytes.
+    """
+    broker_type = Broker  # A test may add its own methods to the nodes.
     client_settings = ()  # KEY=VALUE settings for kcat and other librdkafka clients.
     console_options = ()
 
-    def __init__(self, count, *settings):
+    def __init__(self, count, *settings, controllers=None, own_hosts=False, **node_options):
+        self.network = Network(count) if own_hosts else None
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        ports = free_ports(2 * count)
-        voters = ','.join('%d@127.0.0.1:%d' % (i + 1, ports[count + i]) for i in range(count))
         self.brokers = []
-        for i in range(count):
-            broker = self.broker_type(
-                'node.id=%d' % (i + 1), 'process.roles=broker,controller',
-                'listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d' % (ports[i], ports[count + i]),
-                'controller.listener.names=CONTROLLER', 'controller.quorum.voters=' + voters, *settings)
-            broker.port = ports[i]
-            broker.address = '127.0.0.1:%d' % broker.port
-            broker.controller_address = '127.0.0.1:%d' % ports[count + i]
-            self.brokers.append(broker)
+        for node_id in range(1, count + 1):
+            if own_hosts:
+                node_options['host'] = self.network.hosts[node_id]
+            self.brokers.append(self.broker_type('node.id=%d' % node_id, *settings, **node_options))
+        voters = self.brokers[:controllers]
+        self.voters = ','.join('%d@%s' % (node.node_id, node.controller_address) for node in voters)
+        for node in self.brokers:
+            roles, listeners = 'broker', 'PLAINTEXT://' + node.address
+            if node in voters:
+                roles, listeners = 'broker,controller', listeners + ',CONTROLLER://' + node.controller_address
+            after_id = node.settings.index('node.id=%d' % node.node_id) + 1
+            node.settings[after_id:after_id] = ['process.roles=' + roles, 'listeners=' + listeners,
+                                                'controller.listener.names=CONTROLLER', 'controller.quorum.voters=' + self.voters]
+        resources.register(self)
         self.bootstrap = ','.join(broker.address for broker in self.brokers)
 
     def start(self):
@@ -306,23 +385,13 @@ class Cluster:
         quorum = self.until('a quorum leader', lambda: (self.console('quorum') or {}).get('leader'))
         return self.broker(quorum)
 
+    def terminal(self, *args, **size):
+        """Opens the console's screens in a Terminal."""
+        return Terminal(shlex.join([BARNABAS, '-b', self.bootstrap, *self.console_options, *args]), **size)
+
     def close(self):
+        resources.unregister(self)
         for broker in self.brokers:
             broker.close()
         shutil.rmtree(self.root, ignore_errors=True)
-
-
-def close_all():
-    for broker in list(LIVE):
-        broker.close()
-
-
-atexit.register(close_all)
-
-
-def need(*programs):
-    """Skips the script (exit code 77) if a required program is missing."""
-    missing = [name for name in programs if shutil.which(name) is None]
-    if missing:
-        print('SKIPPED: needs ' + ', '.join(missing))
-        sys.exit(77)
+        resources.close(self.network)

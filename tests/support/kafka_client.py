@@ -1,6 +1,11 @@
-"""A minimal Kafka client for tests and benchmarks. It prefers API versions without tagged fields."""
+"""A minimal Kafka client for tests and benchmarks.
+
+Conn.call() sends any request. Conn.request(), Reader and text() work on bytes, for requests that a schema cannot express.
+"""
 import socket
 import struct
+
+from tests.support.protocol_codec import find_api
 
 
 def text(value):
@@ -52,42 +57,49 @@ class Conn:
             data += piece
         return bytes(data)
 
+    def send_frame(self, frame):
+        self.sock.sendall(struct.pack('>i', len(frame)) + frame)
+
+    def receive_frame(self):
+        return self.receive(struct.unpack('>i', self.receive(4))[0])
+
+    def call(self, api, version, **fields):
+        """Sends a request and returns the response as a dict. Names are Kafka's: call('Metadata', 12, Topics=None)['Brokers']."""
+        self.send_call(api, version, **fields)
+        return self.call_response(api, version)
+
+    def send_call(self, api, version, **fields):
+        self.send_frame(find_api(api).encode_request(version, 1, self.client_id, fields))
+
+    def call_response(self, api, version):
+        return find_api(api).decode_response(version, 1, self.receive_frame())
+
     def request(self, key, version, body):
         self.send(key, version, body)
         return self.response()
 
     def send(self, key, version, body):
-        frame = struct.pack('>hhi', key, version, 1) + text(self.client_id) + body
-        self.sock.sendall(struct.pack('>i', len(frame)) + frame)
+        self.send_frame(struct.pack('>hhi', key, version, 1) + text(self.client_id) + body)
 
     def response(self):
-        reader = Reader(self.receive(struct.unpack('>i', self.receive(4))[0]))
+        reader = Reader(self.receive_frame())
         assert reader.take('i') == 1
         return reader
 
     def create_topic(self, name, partitions, replicas, configs=(), timeout_ms=30000):
         """Returns the Kafka error code: 0 on success, 36 for TOPIC_ALREADY_EXISTS."""
-        body = struct.pack('>i', 1) + text(name) + struct.pack('>ihii', partitions, replicas, 0, len(configs))
-        for key, value in configs:
-            body += text(key) + text(value)
-        response = self.request(19, 4, body + struct.pack('>i?', timeout_ms, False))
-        response.take('i')
-        return response.array(lambda: (response.text(), response.take('h'), response.text()))[0][1]
+        return self.create_topics([name], partitions, replicas, timeout_ms, configs)[name]
 
-    def create_topics(self, names, partitions, replicas, timeout_ms=60000):
+    def create_topics(self, names, partitions, replicas, timeout_ms=60000, configs=()):
         """Returns {topic name: error code}."""
-        body = struct.pack('>i', len(names))
-        for name in names:
-            body += text(name) + struct.pack('>ihii', partitions, replicas, 0, 0)
-        response = self.request(19, 4, body + struct.pack('>i?', timeout_ms, False))
-        response.take('i')
-        return {row[0]: row[1] for row in response.array(lambda: (response.text(), response.take('h'), response.text()))}
+        configs = [dict(Name=key, Value=value) for key, value in configs]
+        topics = [dict(Name=name, NumPartitions=partitions, ReplicationFactor=replicas, Configs=configs) for name in names]
+        response = self.call('CreateTopics', 4, Topics=topics, TimeoutMs=timeout_ms)
+        return {topic['Name']: topic['ErrorCode'] for topic in response['Topics']}
 
     def delete_topic(self, name, timeout_ms=30000):
         """Returns the Kafka error code: 0 on success, 3 for UNKNOWN_TOPIC_OR_PARTITION."""
-        response = self.request(20, 1, struct.pack('>i', 1) + text(name) + struct.pack('>i', timeout_ms))
-        response.take('i')
-        return response.array(lambda: (response.text(), response.take('h')))[0][1]
+        return self.call('DeleteTopics', 1, TopicNames=[name], TimeoutMs=timeout_ms)['Responses'][0]['ErrorCode']
 
     def produce(self, topic, batches, timeout_ms=30000):
         """Produces {partition: batch} with acks=all. Returns {partition: (error code, base offset)}."""
@@ -95,14 +107,12 @@ class Conn:
         return self.produce_response()
 
     def send_produce(self, topic, batches, timeout_ms):
-        body = struct.pack('>hhii', -1, -1, timeout_ms, 1) + text(topic) + struct.pack('>i', len(batches))
-        body += b''.join(struct.pack('>ii', partition, len(batch)) + batch for partition, batch in batches.items())
-        self.send(0, 3, body)
+        partitions = [dict(Index=partition, Records=batch) for partition, batch in batches.items()]
+        self.send_call('Produce', 3, Acks=-1, TimeoutMs=timeout_ms, TopicData=[dict(Name=topic, PartitionData=partitions)])
 
     def produce_response(self):
-        response = self.response()
-        topics = response.array(lambda: (response.text(), response.array(lambda: response.take('ihqq'))))
-        return {partition: (error, offset) for partition, error, offset, _ in topics[0][1]}
+        partitions = self.call_response('Produce', 3)['Responses'][0]['PartitionResponses']
+        return {partition['Index']: (partition['ErrorCode'], partition['BaseOffset']) for partition in partitions}
 
     def fetch(self, topic, partition, offset, max_bytes):
         """Returns the record batches from `offset` on, without waiting. After an error the result is empty."""
@@ -110,37 +120,33 @@ class Conn:
         return self.fetch_response()
 
     def send_fetch(self, topic, partition, offset, max_bytes):
-        body = struct.pack('>iiiibi', -1, 0, 0, max_bytes, 0, 1) + text(topic) + struct.pack('>iiqi', 1, partition, offset, max_bytes)
-        self.send(1, 4, body)
+        partitions = [dict(Partition=partition, FetchOffset=offset, PartitionMaxBytes=max_bytes)]
+        self.send_call('Fetch', 4, MaxBytes=max_bytes, Topics=[dict(Topic=topic, Partitions=partitions)])
 
     def fetch_response(self):
-        response = self.response()
-        response.take('ii'), response.text(), response.take('iihqq'), response.array(lambda: response.take('qq')), response.take('i')
-        return response.data[response.at:]
+        return self.call_response('Fetch', 4)['Responses'][0]['Partitions'][0]['Records'] or b''
 
     def set_broker_config(self, broker, key, value):
         """Sets a dynamic config of a broker id, or of '' for all brokers. Returns the Kafka error code."""
-        body = struct.pack('>ib', 1, 4) + text(broker) + struct.pack('>i', 1) + text(key) + b'\0' + text(value) + b'\0'
-        return self.request(44, 0, body).take('iih')[2]
+        resource = dict(ResourceType=4, ResourceName=broker, Configs=[dict(Name=key, Value=value)])
+        return self.call('IncrementalAlterConfigs', 0, Resources=[resource])['Responses'][0]['ErrorCode']
 
     def move_replica(self, topic, partition, path):
-        """Sends AlterReplicaLogDirs and returns the error code."""
-        one = struct.pack('>i', 1)
-        response = self.request(34, 1, one + text(path) + one + text(topic) + one + struct.pack('>i', partition))
-        return struct.unpack('>h', response.data[-2:])[0]
+        """Moves a replica to another log directory. Returns the Kafka error code."""
+        response = self.call('AlterReplicaLogDirs', 1, Dirs=[dict(Path=path, Topics=[dict(Name=topic, Partitions=[partition])])])
+        return response['Results'][0]['Partitions'][0]['ErrorCode']
 
     def elect_preferred(self, timeout_ms=10000):
         """Runs a preferred leader election for all partitions. Returns the top-level error code."""
-        return self.request(43, 1, struct.pack('>bii', 0, -1, timeout_ms)).take('ih')[1]
+        return self.call('ElectLeaders', 1, TopicPartitions=None, TimeoutMs=timeout_ms)['ErrorCode']
 
     def quorum_leader(self):
         """Returns (node id, epoch) of the metadata quorum's leader. The id is -1 if the broker reaches none."""
-        name = b'__cluster_metadata'
-        response = self.request(55, 0, b'\0\2' + bytes([len(name) + 1]) + name + b'\2' + bytes(7))
-        _, error, topics = response.take('bhb')
-        if error != 0 or topics < 2:
+        response = self.call('DescribeQuorum', 0, Topics=[dict(TopicName='__cluster_metadata', Partitions=[dict(PartitionIndex=0)])])
+        if response['ErrorCode'] != 0 or not response['Topics']:
             return -1, -1
-        return response.take('b%dsbihii' % len(name))[-2:]
+        partition = response['Topics'][0]['Partitions'][0]
+        return partition['LeaderId'], partition['LeaderEpoch']
 
     def leaders(self, *topics):
         """Returns {(topic, partition): leader id or -1} for the given topics, by default all topics."""
@@ -155,23 +161,6 @@ class Conn:
 
     def metadata(self, *topics):
         """Returns {(topic, partition): (leader id, replicas, ISR)}."""
-        body = struct.pack('>i', len(topics) or -1) + b''.join(text(name) for name in topics) + struct.pack('>?', False)
-        response = self.request(3, 4, body)
-        response.take('i')
-        response.array(lambda: (response.take('i'), response.text(), response.take('i'), response.text()))
-        response.text(), response.take('i')
-        found = {}
-
-        def partition(topic):
-            _, number, leader = response.take('hii')
-            replicas = response.array(lambda: response.take('i'))
-            found[topic, number] = leader, replicas, response.array(lambda: response.take('i'))
-
-        def one_topic():
-            response.take('h')
-            topic = response.text()
-            response.take('?')
-            response.array(lambda: partition(topic))
-
-        response.array(one_topic)
-        return found
+        response = self.call('Metadata', 4, Topics=[dict(Name=name) for name in topics] or None, AllowAutoTopicCreation=False)
+        return {(topic['Name'], row['PartitionIndex']): (row['LeaderId'], row['ReplicaNodes'], row['IsrNodes'])
+                for topic in response['Topics'] for row in topic['Partitions']}

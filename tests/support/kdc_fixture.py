@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from cluster_fixture import free_ports, wait_for
+from tests.support.cluster import free_ports, wait_for
 
 REALM = 'EXAMPLE.TEST'
 KERBEROS_MODULE = 'com.sun.security.auth.module.Krb5LoginModule required'

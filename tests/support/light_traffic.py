@@ -3,8 +3,8 @@ import select
 import threading
 import time
 
-from kafka_client import Conn
-from record_batch_builder import batch_of
+from tests.support.kafka_client import Conn
+from tests.support.record_batch_builder import batch_of
 
 REQUEST_TIMEOUT_S = 3
 METADATA_INTERVAL_S = 0.1

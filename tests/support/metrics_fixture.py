@@ -3,8 +3,8 @@ import http.client
 import re
 import struct
 
-from cluster_fixture import free_ports
-from kafka_client import Conn, text
+from tests.support.cluster import free_ports
+from tests.support.kafka_client import Conn, text
 
 
 class Endpoint:

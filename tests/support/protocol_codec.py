@@ -1,8 +1,12 @@
-"""Kafka protocol codec, driven by the JSON schemas in Kafka's client jar. It shares no code with the broker's codec.
+"""Kafka protocol codec, driven by message schemas. It shares no code with the broker's codec.
+
+load_apis() reads the schemas in Kafka's client jar. find_api() reads those in common/wire/schema, which need no download and
+include the private APIs.
 
 A message is a dict keyed by Kafka's field names. The encoder fills in defaults and skips the fields that a version lacks,
 so one dict serves every version of a request.
 """
+import functools
 import glob
 import io
 import json
@@ -12,9 +16,19 @@ import struct
 import uuid
 import zipfile
 
+from common.wire import schema
+from tests.support.programs import ROOT
+
 NUMBERS = {name: struct.Struct('>' + code) for name, code in dict(
     bool='?', int8='b', int16='h', uint16='H', int32='i', uint32='I', int64='q', float64='d').items()}
 ZERO_UUID = uuid.UUID(int=0)
+HEADERS = {
+    'RequestHeader': dict(flexibleVersions='2+', fields=[
+        dict(name='RequestApiKey', type='int16', versions='0+'),
+        dict(name='RequestApiVersion', type='int16', versions='0+'),
+        dict(name='CorrelationId', type='int32', versions='0+'),
+        dict(name='ClientId', type='string', versions='1+', nullableVersions='1+', flexibleVersions='none')]),
+    'ResponseHeader': dict(flexibleVersions='1+', fields=[dict(name='CorrelationId', type='int32', versions='0+')])}
 
 
 class DecodeError(Exception):
@@ -211,3 +225,32 @@ def load_apis(jars):
     names = [name.removesuffix('Request') for name, spec in schemas.items()
              if spec['type'] == 'request' and spec['validVersions'] != 'none']
     return {name: Api(name, schemas) for name in names}
+
+
+def convert_field(field, message):
+    """Returns a field of a .msg file in the form of Kafka's JSON schemas."""
+    spec = dict(name=field.kafka, type='[]' * field.array + field.type, versions='%d-%d' % field.range,
+                nullableVersions='%d-%d' % field.null, default=(field.default or '').strip('"'))
+    if field.tag >= 0:
+        spec['tag'] = field.tag
+    if field.flexible:
+        spec['flexibleVersions'] = '%d-%d' % field.flexible
+    if field.is_struct():
+        spec['fields'] = [convert_field(member, message) for member in message.structs[field.type]]
+    return spec
+
+
+@functools.cache
+def own_messages():
+    return {message.kafka: message for path in (ROOT / 'common/wire/schema').glob('*.msg') for message in schema.parse(path)}
+
+
+@functools.cache
+def find_api(name):
+    """Returns the Api with a name such as 'CreateTopics'."""
+    schemas = dict(HEADERS)
+    for part in name + 'Request', name + 'Response':
+        message = own_messages()[part]
+        schemas[part] = dict(apiKey=message.key, validVersions='%d-%d' % message.range, flexibleVersions='%d-%d' % message.flexible,
+                             fields=[convert_field(field, message) for field in message.fields])
+    return Api(name, schemas)

@@ -4,12 +4,12 @@ import os
 import subprocess
 import threading
 
-from cluster_fixture import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read
-from kafka_client import Conn
-from record_batch_builder import batch_of
-from retrying_client import Client
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read
+from tests.support.kafka_client import Conn
+from tests.support.programs import HISTORY_PRODUCER
+from tests.support.record_batch_builder import batch_of
+from tests.support.retrying_client import Client
 
-HISTORY_PRODUCER = os.environ.get('HISTORY_PRODUCER', 'build/release/tests/integration/history_producer')
 TOPIC = 'orders'
 FILLER = 'x' * 16000
 RATE_SETTING = 'self.healing.max.bytes.per.second'

@@ -2,7 +2,7 @@
 and about 400 records per second of uneven, keyed traffic.
 
 In a test:  cluster = RealisticCluster(); self.addCleanup(cluster.close); cluster.start()
-By hand:    python3 tests/console/realistic_cluster_fixture.py [--brokers N] [--kafka]
+By hand:    python3 tests/support/realistic_cluster_fixture.py [--brokers N] [--kafka]
 
 BARNABASD names the broker program, APACHE_KAFKA_JARS the jars for --kafka, and TMPDIR the place for the data.
 """
@@ -10,10 +10,9 @@ import argparse
 import signal
 import sys
 
-from apache_kafka_fixture import ApacheBroker
-from cluster_fixture import Broker, Cluster, wait_for
-from kafka_client import Conn
-from workload_fixture import Workload
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.workload_fixture import Workload
 
 EVENTS = {
     'commerce.checkout': 'order-placed order-amended cart-updated cart-expired coupon-used',
@@ -59,12 +58,11 @@ def partitions_of(*topics):
 class RealisticCluster(Cluster):
     """Brokers in three racks, each also a controller. After start(), `workload` controls the clients and knows the true offsets."""
 
-    def __init__(self, count=5, *settings, kafka=False):
-        self.broker_type = ApacheBroker if kafka else Broker
+    def __init__(self, count=5, *settings, **options):
         self.replicas, self.workload = min(count, 3), None
         super().__init__(count, 'offsets.topic.num.partitions=5', 'offsets.topic.replication.factor=%d' % self.replicas,
                          'min.insync.replicas=%d' % min(count, 2), 'group.initial.rebalance.delay.ms=0',
-                         'log.index.size.max.bytes=65536', *settings)
+                         'log.index.size.max.bytes=65536', *settings, **options)
         for i, broker in enumerate(self.brokers):
             broker.settings.append('broker.rack=eu-central-1' + 'abc'[i % 3])
 

@@ -5,7 +5,7 @@ import ctypes
 import struct
 import time
 
-from kafka_client import Conn, text
+from tests.support.kafka_client import Conn, text
 
 PRODUCE, FETCH, LIST_OFFSETS, FIND_COORDINATOR = 0, 1, 2, 10
 GROUP, TRANSACTION = 0, 1

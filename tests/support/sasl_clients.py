@@ -11,7 +11,7 @@ import tempfile
 import threading
 import time
 
-from kafka_client import Conn, text
+from tests.support.kafka_client import Conn, text
 
 PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule required'

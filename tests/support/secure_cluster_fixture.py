@@ -1,10 +1,9 @@
 """Clusters with TLS, SCRAM and ACLs. Every user has the password PASSWORD."""
 import os
-import subprocess
 
-from certificates import Authority
-from cluster_fixture import Cluster
-from sasl_clients import SCRAM_MODULE
+from tests.support.certificates import Authority
+from tests.support.cluster import Cluster
+from tests.support.sasl_clients import SCRAM_MODULE
 
 MECHANISM, PASSWORD = 'SCRAM-SHA-512', 'secret'
 AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -14,13 +13,8 @@ def jaas(user):
     return '%s username="%s" password="%s";' % (SCRAM_MODULE, user, PASSWORD)
 
 
-def format_node(node, *options):
-    done = subprocess.run(node.arguments() + ['format', '--cluster-id', '5L6g3nShT-eMCtK--X86sw', *options], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-
-
 def format_with_users(node):
-    format_node(node, *('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
+    node.format(*('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
 
 
 def scram_settings(*listeners):
@@ -46,12 +40,12 @@ def log_in(cluster, authority, user):
 class SecureCluster(Cluster):
     """Every listener uses SASL_SSL. Clients log in as "app", which has no ACLs at first."""
 
-    def __init__(self, count, *settings):
+    def __init__(self, count, *settings, **options):
         self.authority = Authority()
         super().__init__(
             count, 'listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL', 'inter.broker.listener.name=PLAINTEXT',
             *self.authority.settings(self.authority.issue()), AUTHORIZER, 'super.users=User:node;User:admin',
-            *scram_settings('plaintext', 'controller'), *settings)
+            *scram_settings('plaintext', 'controller'), *settings, **options)
         for broker in self.brokers:
             format_with_users(broker)
         log_in(self, self.authority, 'app')

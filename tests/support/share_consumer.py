@@ -1,7 +1,7 @@
 """A blocking member of a share group (KIP-932), on top of retrying_client.Client."""
 import struct
 
-from retrying_client import Retry, require_success
+from tests.support.retrying_client import Retry, require_success
 
 FIND_COORDINATOR, SHARE_GROUP_HEARTBEAT, SHARE_FETCH = 10, 76, 78
 ACCEPT = 1

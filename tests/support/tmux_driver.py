@@ -1,21 +1,24 @@
-"""A scriptable terminal, backed by a private tmux server that is killed when the test exits."""
-import atexit
+"""A scriptable terminal, backed by a private tmux server that is killed when the test ends."""
+import itertools
 import os
 import re
 import subprocess
 import tempfile
 import time
 
+from tests.support import resources
+
 # Keep the console's recordings and journal out of the user's home directory.
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 os.environ['XDG_STATE_HOME'] = STATE.name
 os.environ['XDG_CONFIG_HOME'] = os.path.join(STATE.name, 'config')
+NUMBERS = itertools.count()
 
 
 class Terminal:
     def __init__(self, command, columns=100, rows=30):
-        self.socket = 'barnabas-%d-%x' % (os.getpid(), id(self))
-        atexit.register(self.close)
+        self.socket = 'barnabas-%d-%d' % (os.getpid(), next(NUMBERS))
+        resources.register(self)
         # The command is the pane's own process, whatever the user's login shell is.
         self.tmux('new-session', '-d', '-s', 'test', '-x', str(columns), '-y', str(rows), 'sh', '-c',
                   'exec env LC_ALL=C.UTF-8 XDG_STATE_HOME=%s XDG_CONFIG_HOME=%s/config %s' % (STATE.name, STATE.name, command))
@@ -58,4 +61,5 @@ class Terminal:
             time.sleep(0.05)
 
     def close(self):
+        resources.unregister(self)
         self.tmux('kill-server', check=False)

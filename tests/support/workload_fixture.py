@@ -5,17 +5,14 @@ They speak the Kafka protocol directly, so that hundreds of partitions and dozen
 import collections
 import contextlib
 import itertools
-import os
 import random
 import selectors
 import struct
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
-from kafka_client import Conn, text
-from record_batch_builder import batch_of
+from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import batch_of
 
 PRODUCE, FETCH, OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, SYNC_GROUP, API_VERSIONS = 0, 1, 8, 10, 11, 12, 14, 18
 ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, MEMBER_ID_REQUIRED = 22, 25, 27, 79

@@ -24,16 +24,13 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..', '..', 'integration'))
+from tests.integration.test_reassign import reassign
+from tests.support.cluster import Cluster, read
+from tests.support.kafka_client import Conn
+
 BUILD = sys.argv[1] if len(sys.argv) > 1 else 'build/release'
 os.environ.setdefault('BARNABASD', os.path.join(BUILD, 'broker/barnabasd'))
 os.environ.setdefault('BARNABAS', os.path.join(BUILD, 'console/barnabas'))
-
-from kafka_client import Conn  # noqa: E402
-from cluster_fixture import Cluster, read  # noqa: E402
-from test_reassign import reassign  # noqa: E402
-
 CLIENTS = {'builtin': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),
            'no-951': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ('no-951',)),
            'librdkafka': (os.path.join(BUILD, 'tests/integration/history_producer'), ())}

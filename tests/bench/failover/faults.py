@@ -14,15 +14,13 @@ import statistics
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'integration'))
+import tests.support.cluster
+from tests.support import disk_image_fixture, netns_cluster_fixture
+from tests.support.cluster import wait_for
+from tests.support.kafka_client import Conn
+from tests.support.light_traffic import Traffic
+
 os.environ.setdefault('NETWORK', 'build/release/tests/integration/network_fault_injector')
-
-import cluster_fixture  # noqa: E402
-import disk_image_fixture  # noqa: E402
-import netns_cluster_fixture  # noqa: E402
-from kafka_client import Conn  # noqa: E402
-from light_traffic import Traffic  # noqa: E402
-
 NODES = 3
 CLIENTS = ('watching', 'waiting')
 SETTLE_S = 3
@@ -60,7 +58,7 @@ def partition(cluster, victim):
 @contextlib.contextmanager
 def block_broker_port(cluster, victim):
     for peer in peers_of(cluster, victim):
-        cluster.network.drop_outgoing(peer, 'to', cluster.network.host(victim.node_id), 'dport', '9092')
+        cluster.network.drop_outgoing(peer, 'to', cluster.network.ip_address(victim.node_id), 'dport', '9092')
     yield
 
 
@@ -84,14 +82,14 @@ def half_open(noticed_by):
     @contextlib.contextmanager
     def inject(cluster, victim):
         network, leader, follower = cluster.network, victim.node_id, peers_of(cluster, victim)[0]
-        to_leader = 'dst %s:9092' % network.host(leader)
+        to_leader = 'dst %s:9092' % network.ip_address(leader)
         ports = network.sockets(follower, to_leader)
         assert ports, 'node %d has no connection to node %d' % (follower, leader)
         for port in ports:
             network.drop_outgoing(follower, 'sport', port)
-            network.drop_outgoing(leader, 'to', network.host(follower), 'dport', port)
+            network.drop_outgoing(leader, 'to', network.ip_address(follower), 'dport', port)
         if noticed_by == 'leader':
-            assert network.sockets(leader, 'sport = :9092 and dst %s' % network.host(follower), kill=True), 'ss -K is not supported'
+            assert network.sockets(leader, 'sport = :9092 and dst %s' % network.ip_address(follower), kill=True), 'ss -K is not supported'
         elif noticed_by == 'follower':
             assert network.sockets(follower, to_leader, kill=True), 'ss -K is not supported'
         yield
@@ -141,7 +139,7 @@ def start_traffic(cluster, cleanup, idle_partitions):
             assert conn.create_topic(name, NODES, NODES) == 0
     clients = [cleanup.enter_context(contextlib.closing(Traffic(cluster, name, NODES, name == 'watching'))) for name in CLIENTS]
     start = time.monotonic()
-    cluster_fixture.wait_for('steady traffic', lambda: all(client.is_served_since(start + 2) for client in clients))
+    wait_for('steady traffic', lambda: all(client.is_served_since(start + 2) for client in clients))
     return clients
 
 
@@ -176,7 +174,7 @@ def run_trial(fault, on_controller, options):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('faults', nargs='*', metavar='FAULT', help='default: all of ' + ', '.join(FAULTS))
-    parser.add_argument('--broker', default=cluster_fixture.BARNABASD, metavar='BARNABASD', help='default: %(default)s')
+    parser.add_argument('--broker', default=tests.support.cluster.BARNABASD, metavar='BARNABASD', help='default: %(default)s')
     parser.add_argument('--baseline', metavar='BARNABASD', help='another build to measure')
     parser.add_argument('--runs', type=int, default=3, help='trials for each row (default: %(default)s)')
     parser.add_argument('--limit', type=float, default=40, metavar='SECONDS', help='the longest fault (default: %(default)s)')
@@ -193,7 +191,7 @@ def parse_options():
 
 def measure_row(fault, node, program, options):
     """Returns the table's cells, and the longest gap of the watching client."""
-    cluster_fixture.BARNABASD = program
+    tests.support.cluster.BARNABASD = program
     gaps = list(zip(*(run_trial(fault, node == 'controller', options) for _ in range(options.runs))))
     return ['%.1f (%.1f)' % (statistics.median(client), max(client)) for client in gaps], max(gaps[0])
 

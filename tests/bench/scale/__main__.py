@@ -10,15 +10,10 @@ import sys
 import tempfile
 import traceback
 
-sys.dont_write_bytecode = True
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'suite'))
-import file_systems  # noqa: E402
-import probes  # noqa: E402
-import rows  # noqa: E402
-import summary  # noqa: E402
-import systems  # noqa: E402
-from large_cluster import TOPIC_PARTITIONS, LargeCluster  # noqa: E402
-from report import alternate, progress  # noqa: E402
+from tests.bench.scale import probes, rows, summary
+from tests.bench.scale.large_cluster import TOPIC_PARTITIONS, LargeCluster
+from tests.bench.suite import file_systems, systems
+from tests.bench.suite.report import alternate, progress
 
 KAFKA_MAX_SIZE = 10_000
 CONTROLLER_ROW_NODES, CONTROLLER_ROW_SIZE = 30, 10_000

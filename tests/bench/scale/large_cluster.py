@@ -8,9 +8,9 @@ import struct
 import time
 import urllib.request
 
-from systems import Conn, apache_kafka_fixture, batch, cluster_fixture, process_cpu_s, read, text, thread_cpu_s
-from metrics_fixture import Endpoint
-from workload_fixture import array, by_topic, read_by_topic, sized
+from tests.bench.suite.systems import Conn, apache_kafka_fixture, batch, cluster_fixture, process_cpu_s, read, text, thread_cpu_s
+from tests.support.metrics_fixture import Endpoint
+from tests.support.workload_fixture import array, by_topic, read_by_topic, sized
 
 TOPIC_PARTITIONS, TOPICS_PER_CHANGE, TOPICS_PER_QUERY, PARTITIONS_PER_PRODUCE = 100, 10, 100, 1000
 PRODUCE, METADATA, ELECT_LEADERS = 0, 3, 43

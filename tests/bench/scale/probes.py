@@ -7,9 +7,9 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from large_cluster import POLL_S, PROBE_TOPIC
-from systems import batch
-from workloads import percentile
+from tests.bench.scale.large_cluster import POLL_S, PROBE_TOPIC
+from tests.bench.suite.systems import batch
+from tests.bench.suite.workloads import percentile
 
 RECORDS_PER_S = 100
 

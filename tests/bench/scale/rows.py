@@ -12,10 +12,10 @@ import subprocess
 import termios
 import time
 
-import probes
-import systems
-from large_cluster import IN_SYNC, led_by_other_than
-from workloads import WORKLOADS
+from tests.bench.scale import probes
+from tests.bench.scale.large_cluster import IN_SYNC, led_by_other_than
+from tests.bench.suite import systems
+from tests.bench.suite.workloads import WORKLOADS
 
 ACTIVE_PERCENT = 1
 CONSOLE_INTERVAL_S, CONSOLE_WARM_UP_REFRESHES, CONSOLE_REFRESHES = 2, 2, 10

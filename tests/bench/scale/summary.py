@@ -5,7 +5,7 @@ import json
 import os
 import statistics
 
-from report import format_median, markdown, progress
+from tests.bench.suite.report import format_median, markdown, progress
 
 SYSTEMS = ('Kafka', 'Baseline', 'Barnabas')
 SAMPLES_FILE = 'samples.jsonl'
@@ -94,7 +94,7 @@ def tables(samples):
 
 
 def plot(samples, path):
-    import plots  # Only the plot needs matplotlib.
+    from tests.bench.suite import plots  # Only the plot needs matplotlib.
     plots.matplotlib.rcParams.update({'svg.fonttype': 'none', 'svg.hashsalt': 'fixed', 'font.size': 9})
     page, lines = plots.figure.Figure(figsize=(10, 5.6), layout='constrained'), {}
     for axes, (row, key, title, factor) in zip(page.subplots(2, 3, sharex=True).flat, PLOTS):

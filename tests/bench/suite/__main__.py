@@ -11,12 +11,9 @@ import signal
 import subprocess
 import sys
 
-import file_systems
-import report
-import scaling
-import systems
-from systems import disk_image_fixture
-from workloads import JVM_WARM_UP, LATENCY_PERCENTILES, PERCENTILES, WORKLOADS
+from tests.bench.suite import file_systems, report, scaling, systems
+from tests.bench.suite.systems import disk_image_fixture
+from tests.bench.suite.workloads import JVM_WARM_UP, LATENCY_PERCENTILES, PERCENTILES, WORKLOADS
 
 
 def parse_options():

@@ -4,8 +4,8 @@ import os
 import struct
 import time
 
-from report import alternate, ratio_row
-from systems import NEVER, Barnabas, Conn, Kafka, batch, read, run_client, text, wait_for
+from tests.bench.suite.report import alternate, ratio_row
+from tests.bench.suite.systems import NEVER, Barnabas, Conn, Kafka, batch, read, run_client, text, wait_for
 
 RECORDS, KEYS, RECORD_BYTES = 4_000_000, 500_000, 100
 SETTINGS = ('log.cleaner.backoff.ms=100',)

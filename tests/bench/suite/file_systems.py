@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 import time
 
-from report import progress
-from systems import disk_image_fixture, read
+from tests.bench.suite.report import progress
+from tests.bench.suite.systems import disk_image_fixture, read
 
 HOST = 'host'
 NAMES = (*disk_image_fixture.MKFS, HOST)

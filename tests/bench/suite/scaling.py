@@ -15,10 +15,11 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from compaction import compaction
-from report import alternate, curve_row, progress, ratio_row
-from systems import ALWAYS, ALWAYS_OFFLOAD, NEVER, Barnabas, Conn, batch, batch_of, read, run_client, thread_cpu_s, wait_for
-from workloads import NO_LINGER, percentile
+from tests.bench.suite.compaction import compaction
+from tests.bench.suite.report import alternate, curve_row, progress, ratio_row
+from tests.bench.suite.systems import (ALWAYS, ALWAYS_OFFLOAD, NEVER, Barnabas, Conn, batch, batch_of, read, run_client,
+                                       thread_cpu_s, wait_for)
+from tests.bench.suite.workloads import NO_LINGER, percentile
 
 RECORD = batch(1, 1000)
 PARTITIONS_PER_TOPIC = 500

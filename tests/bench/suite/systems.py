@@ -9,17 +9,14 @@ import os
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', name) for name in ('console', 'integration')]
-import apache_kafka_fixture  # noqa: E402
-import cluster_fixture  # noqa: E402
-import disk_image_fixture  # noqa: E402, F401
-from cluster_fixture import ALWAYS_OFFLOAD, read, wait_for  # noqa: E402
-from kafka_client import Conn, text  # noqa: E402
-from record_batch_builder import batch, batch_of  # noqa: E402
+import tests.support.cluster
+from tests.support import apache_kafka_fixture, disk_image_fixture
+from tests.support.cluster import ALWAYS_OFFLOAD, free_ports, read, wait_for
+from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import batch, batch_of
 
 PROGRAMS = 'build/release/tests/bench/suite'
 # The values of flush.messages. With OWN_DEFAULT, Barnabas and the floor sync every write and Kafka does not.
@@ -144,12 +141,12 @@ class BrokerCluster:
 
 class Barnabas(BrokerCluster):
     def __init__(self, binary, nodes=1, *settings, extra_dirs=0):
-        class Broker(cluster_fixture.Broker):
+        class Broker(tests.support.cluster.Broker):
             def arguments(self):
                 self.more_dirs = self.more_dirs or ['%s-%d' % (self.data, i) for i in range(extra_dirs)]
                 return [binary] + super().arguments()[1:]
 
-        class Cluster(cluster_fixture.Cluster):
+        class Cluster(tests.support.cluster.Cluster):
             broker_type = Broker
 
         super().__init__(Cluster(nodes, *self.SETTINGS, *settings))
@@ -179,7 +176,7 @@ class Floor(contextlib.nullcontext):
 
     @contextlib.contextmanager
     def topic(self, partitions, flush):
-        *followers, leader = map(str, cluster_fixture.free_ports(self.node_count))
+        *followers, leader = map(str, free_ports(self.node_count))
         self.address, self.processes = '127.0.0.1:' + leader, []
         with tempfile.TemporaryDirectory(prefix='barnabas-floor.') as directory, contextlib.ExitStack() as stack:
             for port in followers + [leader]:

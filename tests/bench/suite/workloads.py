@@ -3,8 +3,8 @@ import contextlib
 import dataclasses
 import os
 
-from file_systems import other_writer
-from systems import ALWAYS, NEVER, OWN_DEFAULT, run_bare_client, run_client, run_java_client
+from tests.bench.suite.file_systems import other_writer
+from tests.bench.suite.systems import ALWAYS, NEVER, OWN_DEFAULT, run_bare_client, run_client, run_java_client
 
 CPU_PER_GB, CPU_PER_REQUEST, P50, P99, PERCENTILES = 'CPU s/GB', 'CPU µs', 'p50 µs', 'p99 µs', 'µs'
 LATENCY_PERCENTILES = (50, 75, 90, 95, 99, 99.5, 99.9)

@@ -9,9 +9,10 @@ import signal
 import sys
 import time
 
-from . import generators  # noqa: F401  (registers the generators)
+from tests.support.protocol_codec import load_apis
+
+from . import generators
 from .broker_fixtures import TIMEOUT_MS, NodeError, start_nodes
-from .protocol_codec import load_apis
 from .report import Report
 from .scenario import FAMILIES, SWEEP_SEED, Scenario
 from .tiered_fixture import Store

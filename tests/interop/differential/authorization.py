@@ -10,12 +10,13 @@ import signal
 import sys
 import types
 
+from tests.support.protocol_codec import load_apis
+
 from .__main__ import add_common_arguments, advertised_versions
 from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter, streams_join, users
 from .broker_fixtures import TIMEOUT_MS, Connection, NodeError, cluster_fixture, start_nodes
 from .compare_responses import compare, outcomes
 from .normalize_ids import Aliases
-from .protocol_codec import load_apis
 from .report import Report
 from .scenario import Exchange
 

@@ -5,7 +5,7 @@ import struct
 import cramjam
 from crc32c import crc32c
 
-from .protocol_codec import DecodeError, Reader, uvarint
+from tests.support.protocol_codec import DecodeError, Reader, uvarint
 
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
 CODEC_MASK, LOG_APPEND_TIME, TRANSACTIONAL, CONTROL = 0x07, 0x08, 0x10, 0x20

@@ -7,14 +7,12 @@ import itertools
 import os
 import select
 import socket
-import sys
 import time
 
-from .protocol_codec import DecodeError
-
-sys.path[:0] = [os.path.join(os.path.dirname(__file__), '..', '..', name) for name in ('console', 'integration')]
-import apache_kafka_fixture  # noqa: E402  (found through the line above)
-import cluster_fixture  # noqa: E402
+import tests.support.cluster
+from tests.support import apache_kafka_fixture
+from tests.support.cluster import Cluster
+from tests.support.protocol_codec import DecodeError
 
 CLUSTER_ID = apache_kafka_fixture.CLUSTER_ID
 NODE_ID = 1
@@ -212,7 +210,7 @@ def start_nodes(apis, jars, barnabasd, configure=lambda process: None):
     """Starts both brokers and returns the Nodes (Kafka, Barnabas). They are killed, and their data removed, when
     the test exits. configure() may add settings to each process.
     """
-    apache_kafka_fixture.JARS, cluster_fixture.BARNABASD = jars, barnabasd
+    apache_kafka_fixture.JARS, tests.support.cluster.BARNABASD = jars, barnabasd
 
     def process_of(one_node_cluster):
         os.rmdir(one_node_cluster.root)
@@ -220,7 +218,7 @@ def start_nodes(apis, jars, barnabasd, configure=lambda process: None):
         return one_node_cluster.brokers[0]
 
     # Barnabas keeps the arrival order across connections only without network threads.
-    barnabas = Node('Barnabas', apis, process_of(cluster_fixture.Cluster(1, *SETTINGS, 'num.network.threads=0', 'cluster.id=' + CLUSTER_ID)))
+    barnabas = Node('Barnabas', apis, process_of(Cluster(1, *SETTINGS, 'num.network.threads=0', 'cluster.id=' + CLUSTER_ID)))
     kafka = process_of(apache_kafka_fixture.ApacheCluster(1, *SETTINGS, *KAFKA_SETTINGS))
     kafka.format_args = ['--feature=' + feature for feature in KAFKA_FEATURES]
     return Node('Kafka', apis, kafka), barnabas

@@ -11,8 +11,9 @@ import re
 import time
 import uuid
 
+from tests.support.protocol_codec import ZERO_UUID
+
 from .batch_codec import TRANSACTIONAL, decode_batches, encode_batch
-from .protocol_codec import ZERO_UUID
 
 UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
 MEMBER_ID = re.compile(r'(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', re.DOTALL)

@@ -7,10 +7,11 @@ import pathlib
 import sys
 import types
 
+from tests.support import sasl_clients as clients
+from tests.support.protocol_codec import load_apis
+from tests.support.record_batch_builder import batch_of
+
 from .broker_fixtures import CLUSTER_ID, KAFKA_FEATURES, Connection, apache_kafka_fixture, cluster_fixture
-from .protocol_codec import load_apis
-import sasl_clients as clients  # broker_fixtures has put its folder on the path.
-from record_batch_builder import batch_of
 
 SESSION_MS = 6000
 SCRAM = 'SCRAM-SHA-256'

@@ -8,9 +8,10 @@ import sys
 import time
 import types
 
+from tests.support.protocol_codec import load_apis
+
 from .__main__ import add_common_arguments
 from .broker_fixtures import CLUSTER_ID, TIMEOUT_MS, Connection, apache_kafka_fixture, cluster_fixture
-from .protocol_codec import load_apis
 
 GROUP = 'a:gr\u00fcppe'
 PARTITIONS = 4

@@ -5,17 +5,15 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import unittest
 from unittest.mock import patch
 
 from aws_msk_iam_sasl_signer.MSKAuthTokenProvider import generate_auth_token
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / 'console'))
-from mock_msk import TOKEN, secret_of, token_fields  # noqa: E402
-from test_iam_login import HOST, IAM, OAUTH, Fixture  # noqa: E402
+from tests.console.test_iam_login import HOST, IAM, OAUTH, Fixture
+from tests.support.mock_msk import TOKEN, secret_of, token_fields
 
+HERE = pathlib.Path(__file__).resolve().parent
 KEYS = [{'AWS_ACCESS_KEY_ID': key, 'AWS_SECRET_ACCESS_KEY': secret_of(key), 'AWS_REGION': region, **more}
         for key, region, more in (('AKIA', 'us-west-2', {}), ('ASIA', 'cn-north-1', {'AWS_SESSION_TOKEN': TOKEN}))]
 

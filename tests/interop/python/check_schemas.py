@@ -27,10 +27,9 @@ from confluent_kafka.schema_registry.serde import SchemaId
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
-TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TESTS / 'console'))
-import schema_registry_fixture
+from tests.support import schema_registry_fixture
 
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 BROKER = sys.argv[1]
 STAND_IN = None if sys.argv[2:] else schema_registry_fixture.Registry()
 URL = STAND_IN.url if STAND_IN else sys.argv[2]

@@ -10,4 +10,5 @@ foreach(file ${tests})
   unit_test(${name} SOURCES ${file} USES wire_random_message wire_hex)
 endforeach()
 
-add_test(NAME test_wire_schema COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_schema.py)
+add_test(NAME test_wire_schema COMMAND ${Python3_EXECUTABLE} -B -m tests.unit.wire.test_schema
+  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

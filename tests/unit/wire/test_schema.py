@@ -1,15 +1,10 @@
 #!/usr/bin/env python3
 """Tests of the schema parser and its error messages."""
 import os
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                '..', '..', '..', 'common', 'wire'))
-
-import schema  # noqa: E402  (needs the sys.path entry above)
+from common.wire import schema
 
 HEAD = 'request a_request versions 0-3 flexible 2- key 9\n'
 

@@ -1,10 +1,11 @@
 """Generates requests for the cluster, quorum and log directory admin APIs. None of them changes the one-node
 cluster.
 """
+from tests.support.protocol_codec import ZERO_UUID
+
 from ..authorization_cases import acl, acl_filter
-from ..normalize_ids import LOG_DIR, UNKNOWN_UUID
 from ..broker_fixtures import CLUSTER_ID, NODE_ID, TIMEOUT_MS
-from ..protocol_codec import ZERO_UUID
+from ..normalize_ids import LOG_DIR, UNKNOWN_UUID
 from ..scenario import generator
 from .random_values import INT32_MAX, topic_partitions
 

@@ -1,10 +1,11 @@
 """Generates Metadata requests and requests for the topic admin APIs."""
+from tests.support.protocol_codec import ZERO_UUID
+
 from ..broker_fixtures import NODE_ID, TIMEOUT_MS
-from ..protocol_codec import ZERO_UUID
 from ..scenario import Changes, family, generator
 from .config_apis import TOPIC_CONFIGS, pick_configs
 from .random_values import (INT32_MAX, create_topic, invalid_topic_name, maybe_repeat, pick_partitions, pick_topic, pick_topics,
-                     topic_partitions)
+                            topic_partitions)
 
 
 @family

@@ -1,0 +1,163 @@
+"""The fixtures, options and markers of the Python tests, and the cleanup that lets test files share a process."""
+import ast
+import contextlib
+import operator
+import os
+import shutil
+import types
+import unittest
+
+import pytest
+
+from tests.support import resources
+from tests.support.cluster import ALWAYS_OFFLOAD, CLOSED_LOGS, DEFAULT_SETTINGS, KAFKA_TIMEOUTS, Broker, Cluster, open_logs
+from tests.support.programs import need
+from tests.support.tmux_driver import STATE
+from tests.support.variants import Variant
+
+# The markers that do not select a suite.
+KEPT_BY_VARIANTS = {'root', 'needs', 'network_threads', 'parametrize', 'skip', 'skipif', 'usefixtures', 'xfail'}
+
+
+@pytest.fixture
+def broker():
+    """A running node with the default settings."""
+    return Broker().start()
+
+
+@pytest.fixture
+def cluster():
+    """Three running nodes, whose leaders do not move when the machine is busy."""
+    return Cluster(3, *KAFKA_TIMEOUTS).start()
+
+
+def pytest_addoption(parser):
+    parser.addoption('--network-threads', type=int, metavar='COUNT', help='the default of the marker network_threads')
+    parser.addoption('--constant', action='append', default=[], metavar='NAME=VALUE',
+                     help='replace a constant of the test files with a Python literal, such as KILLS=50')
+
+
+def constant_options(config):
+    return {name: ast.literal_eval(value) for name, value in (option.split('=', 1) for option in config.getoption('constant'))}
+
+
+class VariantModule(pytest.Module):
+    """A second collection of a file. It is a sibling of the first, so that their module fixtures never overlap."""
+
+    def __init__(self, *, original, variant, **options):
+        super().__init__(**options)
+        self.original, self.variant = original, variant
+
+    def _getobj(self):
+        # pytest reads the fixtures of each object only once, so the variant needs a module and classes of its own.
+        module = types.ModuleType(self.original.__name__)
+        for name, value in vars(self.original).items():
+            if is_test_class(value):
+                setattr(module, name, type(name, (value,), {'__module__': value.__module__}))
+            elif not isinstance(value, Variant):
+                setattr(module, name, value)
+        return module
+
+
+def is_test_class(value):
+    return isinstance(value, type) and issubclass(value, unittest.TestCase)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_pycollect_makeitem(collector, name, obj):
+    if is_test_class(obj) and obj.__module__ != collector.module.__name__:
+        return []  # The file that defines the class runs it.
+    if not isinstance(obj, Variant):
+        return None
+    for path in *obj.only, *obj.constants:
+        operator.attrgetter(path)(collector.module)  # A misspelt name must fail even if the variant does not run.
+    node = VariantModule.from_parent(collector.parent, path=collector.path, nodeid='%s::%s' % (collector.nodeid, name),
+                                     original=collector.module, variant=obj)
+    node.name = name
+    return node
+
+
+def apply_variant(item):
+    """Gives a test the markers of its variant, if it has one. Returns False if the variant leaves the test out."""
+    module = item.getparent(VariantModule)
+    if module is None:
+        return True
+    for node in {module, item.parent, item}:
+        node.own_markers[:] = [marker for marker in node.own_markers if marker.name in KEPT_BY_VARIANTS]
+    for suite in module.variant.suites:
+        item.add_marker(suite)
+    only = module.variant.only
+    return not only or item.parent.name in only or '%s.%s' % (item.parent.name, item.name) in only
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    items[:] = sorted(filter(apply_variant, items), key=lambda item: not item.get_closest_marker('early'))
+    for item in items:
+        if item.get_closest_marker('long') and not item.get_closest_marker('timeout'):
+            item.add_marker(pytest.mark.timeout(0))
+        if item.get_closest_marker('root') and os.geteuid() != 0:
+            item.add_marker(pytest.mark.skip(reason='needs root'))
+    for name in constant_options(config):
+        if not any(hasattr(item.module, name) for item in items):
+            raise pytest.UsageError('--constant: none of the test files defines ' + name)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    CLOSED_LOGS.clear()
+    for marker in item.iter_markers('needs'):
+        need(*marker.args)
+
+
+@pytest.fixture(scope='module', autouse=True)
+def isolated_file(request):
+    """Applies a file's constants and settings, and afterwards restores the environment and the console's state."""
+    module, constants = request.module, {}
+    if isinstance(request.node, VariantModule):
+        module, constants = request.node.original, dict(request.node.variant.constants)
+    constants.update((name, value) for name, value in constant_options(request.config).items() if hasattr(module, name))
+    marker = request.node.get_closest_marker('network_threads')
+    threads = marker.args[0] if marker else request.config.getoption('network_threads')
+    DEFAULT_SETTINGS[:] = [] if threads is None else ['num.network.threads=%d' % threads, ALWAYS_OFFLOAD]
+    environment = dict(os.environ)
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in constants.items():
+            patch.setattr(module, name, value)
+        yield
+    os.environ.clear()
+    os.environ.update(environment)
+    shutil.rmtree(STATE.name)
+    os.mkdir(STATE.name, 0o700)
+
+
+@contextlib.contextmanager
+def owning_new_resources(owner):
+    """Closes the resources that the block opens when `owner`, a test or a fixture, has run its own teardown."""
+    earlier, owned = set(resources.OPEN), []
+    owner.addfinalizer(lambda: resources.close_all(owned))
+    yield
+    owned += [resource for resource in resources.OPEN if resource not in earlier]
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef):
+    with owning_new_resources(fixturedef):
+        yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item):
+    with owning_new_resources(item):
+        yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    report = (yield).get_result()
+    if report.skipped and os.environ.get('CI') == 'true' and not hasattr(report, 'wasxfail'):
+        report.outcome, report.longrepr = 'failed', 'With CI=true, no test may be skipped. %s' % report.longrepr[2]
+    elif report.failed:
+        report.sections += [*CLOSED_LOGS, *open_logs()]
+        if module := item.getparent(VariantModule):
+            report.sections.append(('constants of the variant', repr(module.variant.constants)))

@@ -1,0 +1,36 @@
+"""Tracks the nodes, terminals, mounts and ports that are open.
+
+Under pytest, each is closed at the end of the test or fixture that created it. Otherwise it is closed when the program exits.
+"""
+import atexit
+import contextlib
+
+OPEN = []
+
+
+def register(resource):
+    """Tracks an object that has a close() method, and returns it."""
+    OPEN.append(resource)
+    return resource
+
+
+def unregister(resource):
+    if resource in OPEN:
+        OPEN.remove(resource)
+
+
+def close(resource):
+    """Closes a resource if it is still tracked."""
+    if resource in OPEN:
+        OPEN.remove(resource)
+        resource.close()
+
+
+def close_all(resources=OPEN):
+    """Closes the resources from the newest to the oldest, even if some raise an exception."""
+    with contextlib.ExitStack() as stack:
+        for resource in resources:
+            stack.callback(close, resource)
+
+
+atexit.register(close_all)
