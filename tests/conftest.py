@@ -3,7 +3,11 @@ import ast
 import contextlib
 import operator
 import os
+import resource
 import shutil
+import signal
+import tempfile
+import threading
 import types
 import unittest
 
@@ -11,12 +15,13 @@ import pytest
 
 from tests.support import resources
 from tests.support.cluster import ALWAYS_OFFLOAD, CLOSED_LOGS, DEFAULT_SETTINGS, KAFKA_TIMEOUTS, Broker, Cluster, open_logs
-from tests.support.programs import need
+from tests.support.programs import BARNABASD, is_sanitized, need
 from tests.support.tmux_driver import STATE
 from tests.support.variants import Variant
 
 # The markers that do not select a suite.
-KEPT_BY_VARIANTS = {'root', 'needs', 'network_threads', 'parametrize', 'skip', 'skipif', 'usefixtures', 'xfail'}
+KEPT_BY_VARIANTS = {'root', 'needs', 'network_threads', 'not_in_variants', 'unsanitized', 'parametrize', 'skip', 'skipif', 'usefixtures', 'xfail'}
+START_ORDER = {}
 
 
 @pytest.fixture
@@ -31,10 +36,33 @@ def cluster():
     return Cluster(3, *KAFKA_TIMEOUTS).start()
 
 
+@pytest.fixture
+def cleanup():
+    """An ExitStack that is closed after the test."""
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
 def pytest_addoption(parser):
     parser.addoption('--network-threads', type=int, metavar='COUNT', help='the default of the marker network_threads')
     parser.addoption('--constant', action='append', default=[], metavar='NAME=VALUE',
                      help='replace a constant of the test files with a Python literal, such as KILLS=50')
+
+
+def pytest_configure():
+    # pytest 7 ends a test at its first failed subtest, but does not say which one that was.
+    unittest.TestCase.subTest = named_subtest
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # The cleanup then runs, as it does after Ctrl-C.
+
+
+@contextlib.contextmanager
+def named_subtest(_, msg='', **parameters):
+    try:
+        yield
+    except Exception as error:
+        error.add_note('in the subtest %s %s' % (msg, parameters or ''))
+        raise
 
 
 def constant_options(config):
@@ -81,7 +109,9 @@ def apply_variant(item):
     """Gives a test the markers of its variant, if it has one. Returns False if the variant leaves the test out."""
     module = item.getparent(VariantModule)
     if module is None:
-        return True
+        return not item.get_closest_marker('only_in_variants')
+    if item.get_closest_marker('not_in_variants'):
+        return False
     for node in {module, item.parent, item}:
         node.own_markers[:] = [marker for marker in node.own_markers if marker.name in KEPT_BY_VARIANTS]
     for suite in module.variant.suites:
@@ -92,7 +122,11 @@ def apply_variant(item):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    items[:] = sorted(filter(apply_variant, items), key=lambda item: not item.get_closest_marker('early'))
+    items[:] = sorted(filter(apply_variant, items), key=lambda item: START_ORDER.get(item.path.stem, len(START_ORDER)))
+    unsanitized = [item for item in items if item.get_closest_marker('unsanitized')]
+    if unsanitized and os.path.exists(BARNABASD) and is_sanitized(BARNABASD):
+        config.hook.pytest_deselected(items=unsanitized)
+        items[:] = [item for item in items if item not in unsanitized]
     for item in items:
         if item.get_closest_marker('long') and not item.get_closest_marker('timeout'):
             item.add_marker(pytest.mark.timeout(0))
@@ -112,7 +146,7 @@ def pytest_runtest_setup(item):
 
 @pytest.fixture(scope='module', autouse=True)
 def isolated_file(request):
-    """Applies a file's constants and settings, and afterwards restores the environment and the console's state."""
+    """Applies a file's constants and settings, and afterwards restores the state of the process and of the console."""
     module, constants = request.module, {}
     if isinstance(request.node, VariantModule):
         module, constants = request.node.original, dict(request.node.variant.constants)
@@ -120,11 +154,14 @@ def isolated_file(request):
     marker = request.node.get_closest_marker('network_threads')
     threads = marker.args[0] if marker else request.config.getoption('network_threads')
     DEFAULT_SETTINGS[:] = [] if threads is None else ['num.network.threads=%d' % threads, ALWAYS_OFFLOAD]
-    environment = dict(os.environ)
+    environment, umask, open_files = dict(os.environ), os.umask(0o022), resource.getrlimit(resource.RLIMIT_NOFILE)
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(tempfile, 'tempdir', tempfile.tempdir)
         for name, value in constants.items():
             patch.setattr(module, name, value)
         yield
+    os.umask(umask)
+    resource.setrlimit(resource.RLIMIT_NOFILE, open_files)
     os.environ.clear()
     os.environ.update(environment)
     shutil.rmtree(STATE.name)

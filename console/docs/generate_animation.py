@@ -1,8 +1,9 @@
-#!/usr/bin/python3
 """Records the README's animation: a broker fails and returns, and the operator moves a partition's leader back to it.
 
 The script starts three brokers and the demo's clients, drives the console in tmux, and replaces screenshots/failover.svg.
-It takes about two minutes and needs tmux and kcat. BARNABAS and BARNABASD name the programs.
+It takes about two minutes and needs tmux and kcat.
+
+    BARNABAS_BUILD=build/release python3 -m console.docs.generate_animation
 """
 import contextlib
 import os

@@ -1,9 +1,10 @@
-#!/usr/bin/python3
 """Renders every screen and the main dialogs of the console in colour, at each terminal size.
 
 The script starts the realistic cluster of the console's tests, tours the console in tmux, kills brokers and tours it again.
 It takes about five minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
-also writes PNG contact sheets, named sheet-SIZE-NUMBER.png. BARNABAS and BARNABASD name the programs.
+also writes PNG contact sheets, named sheet-SIZE-NUMBER.png.
+
+    BARNABAS_BUILD=build/release python3 -m console.docs.generate_screenshots
 """
 import argparse
 import contextlib

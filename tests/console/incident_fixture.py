@@ -12,7 +12,6 @@ from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
 EXIT_STATUS = {'notice': 0, 'warning': 1, 'critical': 2}
-OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP = 8, 10, 11, 14
 
 
 def sized(data):
@@ -24,7 +23,7 @@ def advised_commands(output):
 
 
 def run_in_shell(command):
-    path = os.path.dirname(os.path.abspath(BARNABAS)) + os.pathsep + os.environ['PATH']
+    path = os.path.dirname(BARNABAS) + os.pathsep + os.environ['PATH']
     return subprocess.run(['bash', '-c', command], env=dict(os.environ, PATH=path), capture_output=True, text=True, timeout=120)
 
 
@@ -72,22 +71,19 @@ class IncidentTest(unittest.TestCase):
 
         def attempt():
             with Conn(self.cluster.broker(1).address) as conn:
-                error, node = conn.request(FIND_COORDINATOR, 0, text(group)).take('hi')
+                error, node = conn.find_coordinator(group)
             if error:
                 return False
             with Conn(self.cluster.broker(node).address) as conn:
                 generation, member = -1, ''
                 if join:
                     subscription = struct.pack('>hi', 0, 1) + text(topic) + sized(b'')
-                    response = conn.request(JOIN_GROUP, 2, text(group) + struct.pack('>ii', 900000, 1000) + text('') + text('consumer') +
-                                            struct.pack('>i', 1) + text('range') + sized(subscription))
-                    _, error, generation = response.take('ihi')
-                    if error:
+                    joined = conn.call('JoinGroup', 2, GroupId=group, SessionTimeoutMs=900000, RebalanceTimeoutMs=1000,
+                                       ProtocolType='consumer', Protocols=[dict(Name='range', Metadata=subscription)])
+                    if joined['ErrorCode']:
                         return False
-                    member = [response.text() for _ in range(3)][-1]
-                identity = text(group) + struct.pack('>i', generation) + text(member)
-                if join:
-                    conn.request(SYNC_GROUP, 0, identity + struct.pack('>i', 1) + text(member) + sized(b'\0\0' + partition + sized(b'')))
-                response = conn.request(OFFSET_COMMIT, 2, identity + struct.pack('>q', -1) + partition + struct.pack('>q', offset) + text(''))
-                return response.data[-2:] == b'\0\0'
+                    generation, member = joined['GenerationId'], joined['MemberId']
+                    conn.call('SyncGroup', 0, GroupId=group, GenerationId=generation, MemberId=member,
+                              Assignments=[dict(MemberId=member, Assignment=b'\0\0' + partition + sized(b''))])
+                return conn.commit_offsets(group, topic, {0: offset}, generation, member) == {0: 0}
         wait_for('group %s commits' % group, attempt)

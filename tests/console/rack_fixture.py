@@ -1,20 +1,17 @@
-"""Clusters whose nodes have racks and roles. Set APACHE_KAFKA_JARS to get Apache Kafka (see apache_kafka_fixture.py)."""
+"""Clusters whose nodes have racks and roles."""
 import json
 import os
 import subprocess
 
-from tests.support import apache_kafka_fixture
 from tests.support.cluster import Cluster
 from tests.support.programs import BARNABAS
 
-IS_KAFKA = bool(apache_kafka_fixture.JARS)
-FULL = bool(os.environ.get('ALL_VARIANTS'))
 COMBINED, BROKER, CONTROLLER = 'broker,controller', 'broker', 'controller'
 
 
-def start(test, layout, *settings):
+def start(test, layout, *settings, **options):
     """Starts a node for each (roles, rack) in `layout`, with ids from 1. The cluster ends with the test."""
-    cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else Cluster)(len(layout), *settings)
+    cluster = Cluster(len(layout), *settings, **options)
     test.addCleanup(cluster.close)
     nodes = list(zip(cluster.brokers, layout))
     voters = ','.join('%d@%s' % (node.node_id, node.controller_address) for node, (roles, _) in nodes if roles != BROKER)

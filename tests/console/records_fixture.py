@@ -1,7 +1,6 @@
 """Helpers for the tests that read, search and produce records."""
 import json
 import os
-import struct
 import subprocess
 import tempfile
 import unittest
@@ -20,7 +19,7 @@ class RecordsTest(unittest.TestCase):
         self.home = home.name
         self.topic = self.id().split('.test_')[-1][:16]
         self.env = dict(os.environ, XDG_STATE_HOME=self.home, XDG_CONFIG_HOME=self.home, LC_ALL='C.UTF-8')
-        self.command = [os.path.abspath(BARNABAS), '-b', self.servers.bootstrap, '--timeout', '30']
+        self.command = [BARNABAS, '-b', self.servers.bootstrap, '--timeout', '30']
 
     def create(self, partitions=1, replicas=1, configs=()):
         with kafka_client.Conn(self.servers.brokers[0].address) as conn:
@@ -35,7 +34,7 @@ class RecordsTest(unittest.TestCase):
 
     def delete_records(self, before):
         with kafka_client.Conn(self.leader().address) as conn:
-            conn.request(21, 1, struct.pack('>i', 1) + kafka_client.text(self.topic) + struct.pack('>iiqi', 1, 0, before, 30000))
+            conn.delete_records(self.topic, 0, before)
 
     def configure(self, text):
         os.makedirs(self.home + '/barnabas', exist_ok=True)

@@ -1,29 +1,30 @@
-"""Tests the commands that replace Kafka's administration tools. The expected results are those of the 4.4.0 tools.
-
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
-"""
+"""Tests the commands that replace Kafka's administration tools. The expected results are those of the 4.4.0 tools."""
 import glob
 import json
 import os
 import re
-import struct
 import subprocess
 import time
 import unittest
 
-import tests.support.cluster
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import read
-from tests.support.kafka_client import Conn, text
+import pytest
+
+from tests.support.cluster import Cluster, read
+from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
-from tests.support.secure_cluster_fixture import format_node
+from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import Terminal
-from tests.support.workload_fixture import by_topic, read_by_topic
+from tests.support.variants import Variant
 
-IS_KAFKA = bool(apache_kafka_fixture.JARS)
-Cluster = apache_kafka_fixture.ApacheCluster if IS_KAFKA else tests.support.cluster.Cluster
-LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, EARLIEST = 2, 8, 9, -2
+pytestmark = pytest.mark.slow
+SOFTWARE = THIS_BUILD
+EARLIEST = -2
+
+
+def by_partition(response, field):
+    rows = [row for topic in response['Topics'] for row in topic['Partitions']]
+    return [row[field] for row in sorted(rows, key=lambda row: row['PartitionIndex'])]
 
 
 class AdminTest(unittest.TestCase):
@@ -33,7 +34,7 @@ class AdminTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(cls.nodes, 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
-                              'group.initial.rebalance.delay.ms=0')
+                              'group.initial.rebalance.delay.ms=0', software=SOFTWARE)
         cls.addClassCleanup(cls.cluster.close)
         cls.conn = Conn(cls.cluster.start().broker(1).address)
         cls.addClassCleanup(cls.conn.sock.close)
@@ -60,20 +61,16 @@ class AdminTest(unittest.TestCase):
         self.cluster.until('the append', lambda: self.conn.produce(topic, {partition: batch})[partition][0] == 0)
 
     def log_starts(self, topic, count):
-        body = struct.pack('>i', -1) + by_topic({(topic, partition): struct.pack('>q', EARLIEST) for partition in range(count)})
-        response = self.conn.request(LIST_OFFSETS, 1, body)
-        return [offset for _, (_, _, offset) in sorted(read_by_topic(response, lambda: response.take('hqq')).items())]
+        partitions = [dict(PartitionIndex=partition, Timestamp=EARLIEST) for partition in range(count)]
+        response = self.conn.call('ListOffsets', 1, ReplicaId=-1, Topics=[dict(Name=topic, Partitions=partitions)])
+        return by_partition(response, 'Offset')
 
     def committed(self, group, topic, count):
-        partitions = struct.pack('>i', 1) + text(topic) + struct.pack('>%di' % (count + 1), count, *range(count))
-        response = self.conn.request(OFFSET_FETCH, 1, text(group) + partitions)
-        rows = read_by_topic(response, lambda: (response.take('q'), response.text(), response.take('h')))
-        return [offset for _, (offset, _, _) in sorted(rows.items())]
+        response = self.conn.call('OffsetFetch', 1, GroupId=group, Topics=[dict(Name=topic, PartitionIndexes=range(count))])
+        return by_partition(response, 'CommittedOffset')
 
     def commit(self, group, topic, partition, offset):
-        body = text(group) + struct.pack('>i', -1) + text('') + struct.pack('>q', -1)
-        response = self.conn.request(OFFSET_COMMIT, 2, body + by_topic({(topic, partition): struct.pack('>q', offset) + text('')}))
-        self.assertEqual(read_by_topic(response, lambda: response.take('h')), {(topic, partition): 0})
+        self.assertEqual(self.conn.commit_offsets(group, topic, {partition: offset}), {partition: 0})
 
     def setting(self, noun, name, key):
         return next(row['value'] for row in self.json(noun, 'describe-config', name) if row['name'] == key)
@@ -98,6 +95,8 @@ class Reset(AdminTest):
         self.assertEqual(self.committed('billing', 'orders', 3), [2, -1, 4])
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Configs(AdminTest):
     def test_pattern(self):
         for topic in 'logs.a', 'logs.b', 'logs.c', 'other':
@@ -210,6 +209,8 @@ class Truncate(AdminTest):
         self.assertIn('expected', self.barnabas('topic', 'truncate', 'compacted', 'soon', status=2))
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class OfflinePartition(AdminTest):
     nodes = 3
 
@@ -227,6 +228,8 @@ class OfflinePartition(AdminTest):
         self.assertEqual([len(row['replicas']) for row in self.cluster.partitions('orders').values()], [1, 1, 1])
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Features(AdminTest):
     def level(self, name):
         return next(row['level'] for row in self.json('cluster', 'list-features') if row['name'] == name)
@@ -250,16 +253,16 @@ class Features(AdminTest):
                       self.barnabas('cluster', 'downgrade-feature', 'metadata.version=20', '--confirm', 'cluster', status=1))
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Voters(AdminTest):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(2)
+        cls.cluster = Cluster(2, software=SOFTWARE)
         cls.addClassCleanup(cls.cluster.close)
         for node, option in zip(cls.cluster.brokers, ['--standalone', '--no-initial-controllers']):
             node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
             node.format_args = [option]
-            if not IS_KAFKA:
-                format_node(node, option)
         cls.cluster.start()
 
     def voters(self):
@@ -283,9 +286,11 @@ class Voters(AdminTest):
         self.assertEqual(self.voters(), {2: second})
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Prompt(AdminTest):
     def setUp(self):
-        self.terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.cluster.root, os.path.abspath(BARNABAS),
+        self.terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.cluster.root, BARNABAS,
                                                                      self.cluster.bootstrap), columns=130)
         self.addCleanup(self.terminal.close)
 
@@ -321,6 +326,8 @@ class Prompt(AdminTest):
                    (['/', 'consumer.session', 'Enter', 'Enter'], ':group alter-config billing consumer.session.timeout.ms=45s'))
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class ThreeNodes(AdminTest):
     nodes = 3
 
@@ -341,6 +348,8 @@ class ThreeNodes(AdminTest):
         self.assertIn('200 of 200 partitions at the planned log start offset', output)
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Members(AdminTest):
     def members(self, group):
         found = self.cluster.console('group', group)
@@ -368,13 +377,12 @@ class Members(AdminTest):
             ['kcat', '-q', '-b', self.cluster.bootstrap, '-X', 'session.timeout.ms=200000', '-G', 'classic', 'classic',
              *(['-X', 'group.instance.id=' + instance] if instance else [])], stdout=subprocess.DEVNULL))
 
-    @unittest.skipUnless(IS_KAFKA, 'needs the Java consumer')
+    @pytest.mark.only_in_variants('needs the Java consumer')
     def test_consumer_group(self):
-        self.check_removal('modern', lambda instance: subprocess.Popen(apache_kafka_fixture.java(
+        self.check_removal('modern', lambda instance: subprocess.Popen(KAFKA.java(
             'org.apache.kafka.tools.consumer.ConsoleConsumer', '--bootstrap-server', self.cluster.bootstrap, '--topic', 'modern',
             '--group', 'modern', '--command-property', 'group.protocol=consumer',
             *(['--command-property', 'group.instance.id=' + instance] if instance else [])), stderr=subprocess.DEVNULL))
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

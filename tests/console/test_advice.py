@@ -2,15 +2,16 @@
 import os
 import re
 import subprocess
-import unittest
+
+import pytest
 
 from tests.console import rack_fixture
 from tests.console.incident_fixture import IncidentTest, advised_commands, run_in_shell
 from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
-from tests.support.secure_cluster_fixture import format_node
+from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux', 'kcat')]
 TOPIC = 'prod.eu-west-1.payments.invoice-line-item-created.v2'
 
 
@@ -20,7 +21,7 @@ class Advice(IncidentTest):
         self.addCleanup(self.cluster.close)
         for node, option in zip(self.cluster.brokers, ['--standalone'] + ['--no-initial-controllers'] * 2):
             node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
-            format_node(node, option)
+            node.format(option)
         self.cluster.start()
         self.cluster.until('three voters', lambda: len((self.cluster.console('quorum') or {}).get('voters', [])) == 3)
 
@@ -70,7 +71,8 @@ class Advice(IncidentTest):
         self.follow('quorum remove-voter 3')
         self.expect_output(['cluster', 'check', '--sample', '0'], 0, '^ok')
 
-    @unittest.skipUnless(rack_fixture.FULL, 'ALL_VARIANTS is not set')
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_destination_dies(self):
         self.start_dynamic_quorum()
         self.change('topic', 'create', TOPIC, '36', '2')
@@ -108,7 +110,8 @@ class Advice(IncidentTest):
     def expect_causes_in_check(self, pattern):
         self.cluster.until(pattern, lambda: re.search(pattern, self.barnabas('cluster', 'check', '--sample', '0', status=None).stdout))
 
-    @unittest.skipUnless(rack_fixture.FULL, 'ALL_VARIANTS is not set')
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_consumer_is_stuck_on_one_record(self):
         group = "anna's invoices; $HOME of the legacy warehouse export"
         self.cluster = rack_fixture.start(self, [(rack_fixture.COMBINED, None)])
@@ -128,8 +131,3 @@ class Advice(IncidentTest):
         self.assertEqual(run_in_shell(remove).returncode, 0)
         self.assertIn('1 skipped, 0 read again', run_in_shell(skip).stdout)
         self.assertIn('Nothing to do', run_in_shell(skip).stdout)
-
-
-if __name__ == '__main__':
-    need('tmux', 'kcat')
-    unittest.main()

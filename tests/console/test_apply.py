@@ -1,19 +1,21 @@
-"""Tests `cluster export` and `cluster apply`. With APACHE_KAFKA_JARS, the brokers are Apache Kafka.
-
-TOPICS sets the size of the large file; the long run uses 5000.
-"""
+"""Tests `cluster export` and `cluster apply`. In the variant `kafka`, the brokers are Apache Kafka."""
 import json
-import os
 import subprocess
 import unittest
 from pathlib import Path
 
-from tests.support.apache_kafka_fixture import JARS, ApacheBroker
-from tests.support.cluster import Broker, free_ports
-from tests.support.programs import BARNABAS, need
-from tests.support.sasl_clients import PLAIN_MODULE
-from tests.support.tmux_driver import STATE, Terminal
+import pytest
 
+from tests.support.cluster import Broker, free_ports
+from tests.support.programs import BARNABAS
+from tests.support.sasl_clients import PLAIN_MODULE
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import STATE, Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux')]
+SOFTWARE = THIS_BUILD
+LARGE_TOPICS = 510
 FILE = Path(STATE.name, 'f.yaml')
 AUTHORIZER = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS']
 CONFIRM = ('--confirm', 'cluster')
@@ -91,7 +93,7 @@ class Case(unittest.TestCase):
     def start(self, *settings):
         """Starts an empty cluster, in which a command without `as_ann` is a super user."""
         self.doCleanups()
-        broker = ApacheBroker() if JARS else Broker()
+        broker = Broker(software=SOFTWARE)
         self.addCleanup(broker.close)
         sasl, controller = ('127.0.0.1:%d' % port for port in free_ports(2))
         broker.settings += [
@@ -264,10 +266,11 @@ class Rights(Case):
         self.apply(replaced, '--prune', '--dry-run')
 
 
+@pytest.mark.only_in_variants('takes long')
 class Large(Case):
     def test_many_topics(self):
         self.start()
-        count = int(os.environ.get('TOPICS', 510))
+        count = LARGE_TOPICS
         old, new = ({'topics': [{'name': 't%04d' % i, 'partitions': 1, 'replication_factor': 1,
                                  'configs': {'flush.ms': value, 'flush.messages': value}} for i in range(count)], 'quotas': []}
                     for value in ('5', '6'))
@@ -279,6 +282,5 @@ class Large(Case):
         self.assertEqual(json.loads(self.export('--format', 'json')), old)
 
 
-if __name__ == '__main__':
-    need('tmux')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)
+large = Variant('long', 'interop', only=['Large'], LARGE_TOPICS=5000)

@@ -8,15 +8,18 @@ import threading
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.console import socks_proxy
 from tests.console.test_ui_with_faulty_cluster import Mock
 from tests.integration import test_dropped_responses
 from tests.support import guide_steps
 from tests.support.backup_fixture import TARGET, TIERED, BackupCluster
 from tests.support.kafka_client import Conn, text
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
 
+pytestmark = pytest.mark.needs('kcat')
 AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
 DESCRIBE_BACKUP, RESTORE_TOPIC = 20005, 20006
 REQUEST_TIMED_OUT, THROTTLING_QUOTA_EXCEEDED = 7, 89
@@ -218,8 +221,3 @@ class WithoutPrivateApis(unittest.TestCase):
                 self.assertEqual(done.returncode, status, line)
             done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', 'cluster', 'export'], capture_output=True, text=True, timeout=60)
             self.assertIn('the export has no tenant policies', done.stderr)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -7,9 +7,12 @@ import socket
 import subprocess
 import unittest
 
-from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
+import pytest
 
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+
+pytestmark = pytest.mark.needs('unshare')
 SILENT = ['127.0.1.%d' % number for number in range(1, 81)]
 LIVE = '127.0.1.200'  # getaddrinfo() would sort 127.0.0.1 first.
 
@@ -44,8 +47,3 @@ class SilentAddresses(unittest.TestCase):
         if LIVE not in subprocess.run([*private, 'getent', 'ahosts', 'kafka.test'], capture_output=True, text=True).stdout:
             self.skipTest('needs a private /etc/hosts')
         self.create_topic(['kafka.test'], private)
-
-
-if __name__ == '__main__':
-    need('unshare')
-    unittest.main()

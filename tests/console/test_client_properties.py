@@ -1,27 +1,28 @@
 """Checks what the console presents to a broker for each client properties file, or why it refuses the file.
 
-The expected logins are those of Kafka 4.4.0's admin client on Java 17. With APACHE_KAFKA_JARS set, the test runs that client on the
+The expected logins are those of Kafka 4.4.0's admin client on Java 17. In the variant `kafka`, the test runs that client on the
 same files, and adds the stores that only keytool can write.
 """
 import os
 import subprocess
-import tempfile
 import time
 import unittest
 from collections import namedtuple
 
+import pytest
+
 from tests.console.login_stand_ins import Broker, TokenEndpoint, make_token, server_context
-from tests.support.apache_kafka_fixture import JARS, java
 from tests.support.certificates import Authority, openssl
 from tests.support.cluster import read
 from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA
+from tests.support.tmux_driver import STATE
+from tests.support.variants import Variant
 
-os.umask(0o077)  # The console warns about secret files that others can read.
-FOLDER = tempfile.TemporaryDirectory(prefix='barnabas-properties.')
-ENVIRONMENT = dict(os.environ, XDG_CONFIG_HOME=FOLDER.name, XDG_STATE_HOME=FOLDER.name, LOGIN_SECRET='from-env')
-KAFKA = 'org.apache.kafka.common.'
-PLAIN_MODULE = KAFKA + 'security.plain.PlainLoginModule'
-OAUTH = KAFKA + 'security.oauthbearer.'
+WITH_KEYTOOL = False
+PACKAGE = 'org.apache.kafka.common.'
+PLAIN_MODULE = PACKAGE + 'security.plain.PlainLoginModule'
+OAUTH = PACKAGE + 'security.oauthbearer.'
 REJECTED = 'rejected'
 
 # `login` is what Kafka's client presents. The console presents the same, unless `refusal` is a part of its error message.
@@ -29,7 +30,7 @@ Case = namedtuple('Case', 'lines login refusal notice options host', defaults=(N
 
 
 def path(name):
-    return os.path.join(FOLDER.name, name)
+    return os.path.join(STATE.name, name)
 
 
 def write(name, text):
@@ -53,10 +54,6 @@ def inline(file, separator=' \\\n  '):
     return read(file).strip().replace('\n', separator)
 
 
-authority = Authority()
-alice, signer = authority.issue('/CN=alice', key_type='rsa'), authority.issue('/CN=signer')
-CONTEXT = server_context(authority.issue(), authority)
-SSL = ['security.protocol=SSL', *authority.settings()]
 PLAIN = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN']
 
 
@@ -129,7 +126,7 @@ def sasl_cases():
                               ('sufficient /* comment */ username = alice password = secret ;', 'secret'),
                               (r'required username="alice" password="a\\\\b\\"c;#=\u00e4' + '\xfc";', 'a\\b"c;#=\xe4\xfc')):
         yield Case([*PLAIN, '! comment', 'sasl.jaas.config : %s %s' % (PLAIN_MODULE, options)], 'PLAIN alice ' + password)
-    scram = KAFKA + 'security.scram.ScramLoginModule required username="alice" password="secret"'
+    scram = PACKAGE + 'security.scram.ScramLoginModule required username="alice" password="secret"'
     yield Case([*SSL, 'security.protocol=SASL_SSL', 'sasl.mechanism=SCRAM-SHA-512', 'sasl.jaas.config=%s;' % scram],
                'TLSv1.3 anonymous SCRAM-SHA-512 n=alice')
     yield Case([*PLAIN, 'sasl.mechanism=SCRAM-SHA-256', 'sasl.jaas.config=%s tokenauth="true";' % scram], 'SCRAM-SHA-256 n=alice')
@@ -146,11 +143,11 @@ def sasl_cases():
 
 
 def provider_cases():
-    providers = ['config.providers=f,d,e'] + ['config.providers.%s.class=%sconfig.provider.%sConfigProvider' % (alias, KAFKA, kind)
+    providers = ['config.providers=f,d,e'] + ['config.providers.%s.class=%sconfig.provider.%sConfigProvider' % (alias, PACKAGE, kind)
                                                for alias, kind in (('f', 'File'), ('d', 'Directory'), ('e', 'EnvVar'))]
     secrets = write('secrets', 'password=from-file\nprotocol=SASL_PLAINTEXT\nlogin=' + jaas('whole').split('=', 1)[1])
     write('password', 'from-directory')
-    for variable, password in (('${f:%s:password}' % secrets, 'from-file'), ('${d:%s:password}' % FOLDER.name, 'from-directory'),
+    for variable, password in (('${f:%s:password}' % secrets, 'from-file'), ('${d:%s:password}' % STATE.name, 'from-directory'),
                                ('a-${e:LOGIN_SECRET}-b', 'a-from-env-b')):
         yield Case([*PLAIN, jaas(variable), *providers], 'PLAIN alice ' + password)
     yield Case([*providers, 'sasl.mechanism=PLAIN', 'sasl.jaas.config=${f:%s:login}' % secrets, 'security.protocol=${f:%s:protocol}' % secrets],
@@ -200,7 +197,15 @@ def oauth_cases():
                 'unsecuredLoginLifetimeSeconds="90";'], "exp=90 n=2.0 scope=['a', 'b'] sub=alice")
 
 
-CASES = [*tls_cases(), *sasl_cases(), *provider_cases(), *oauth_cases(), *(keytool_cases() if JARS else [])]
+def setUpModule():
+    global authority, alice, signer, CONTEXT, SSL, CASES
+    os.umask(0o077)  # The console warns about secret files that others can read.
+    os.environ['LOGIN_SECRET'] = 'from-env'
+    authority = Authority()
+    alice, signer = authority.issue('/CN=alice', key_type='rsa'), authority.issue('/CN=signer')
+    CONTEXT = server_context(authority.issue(), authority)
+    SSL = ['security.protocol=SSL', *authority.settings()]
+    CASES = [*tls_cases(), *sasl_cases(), *provider_cases(), *oauth_cases(), *(keytool_cases() if WITH_KEYTOOL else [])]
 
 
 class ClientProperties(unittest.TestCase):
@@ -222,7 +227,7 @@ class ClientProperties(unittest.TestCase):
             with self.subTest([line[:100] for line in case.lines[-3:]]):
                 broker, file = self.prepare(case)
                 console = subprocess.Popen([BARNABAS, '-b', broker.address, '--command-config', file, '--timeout', '60', 'broker', 'list'],
-                                           env=dict(ENVIRONMENT, KAFKA_OPTS=case.options), stderr=subprocess.PIPE, text=True, start_new_session=True)
+                                           env=dict(os.environ, KAFKA_OPTS=case.options), stderr=subprocess.PIPE, text=True, start_new_session=True)
                 self.wait_for_login(broker, lambda: console.poll() is None or console.returncode == 3)
                 console.kill()
                 errors = console.communicate()[1]
@@ -236,10 +241,10 @@ class ClientProperties(unittest.TestCase):
                 else:
                     self.assertNotRegex(errors, 'ignored|no effect|every user')
 
-    @unittest.skipUnless(JARS, 'requires the jars of Apache Kafka')
+    @pytest.mark.only_in_variants('requires the jars of Apache Kafka')
     def test_admin_client(self):
         source = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'AdminClientRunner.java')
-        runner = self.enterContext(subprocess.Popen(java('-Dorg.apache.logging.log4j.level=OFF', source), env=ENVIRONMENT, text=True, bufsize=1,
+        runner = self.enterContext(subprocess.Popen(KAFKA.java('-Dorg.apache.logging.log4j.level=OFF', source), text=True, bufsize=1,
                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
         for case in CASES:
             with self.subTest([line[:100] for line in case.lines[-3:]]):
@@ -250,5 +255,4 @@ class ClientProperties(unittest.TestCase):
                 self.assertEqual(broker.login if result == 'started' else REJECTED, case.login, result)
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'interop', WITH_KEYTOOL=True)

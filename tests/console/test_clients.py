@@ -1,6 +1,6 @@
 """Follows a hot partition to its writer and its key, and limits the writer, with real clients.
 
-Set APACHE_KAFKA_JARS to run against Apache Kafka, which reveals only producer ids, group members and keys.
+A variant runs against Apache Kafka, which reveals only producer ids, group members and keys.
 """
 import csv
 import json
@@ -8,12 +8,16 @@ import subprocess
 import threading
 import unittest
 
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
-from tests.support.tmux_driver import Terminal
+import pytest
 
-IS_KAFKA = bool(apache_kafka_fixture.JARS)
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux', 'kcat')]
+SOFTWARE = THIS_BUILD
 
 
 class Clients(unittest.TestCase):
@@ -25,9 +29,9 @@ class Clients(unittest.TestCase):
         return process
 
     def setUp(self):
-        self.cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else Cluster)(
-            1 if IS_KAFKA else 2, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1',
-            'group.initial.rebalance.delay.ms=0')
+        self.cluster = Cluster(
+            1 if SOFTWARE.is_kafka else 2, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1',
+            'group.initial.rebalance.delay.ms=0', software=SOFTWARE)
         self.addCleanup(self.cluster.close)
         self.cluster.start().command('topic', 'create', 'orders', '2', str(len(self.cluster.brokers)))
         writer = self.kcat('price crawler', '-P', '-t', 'orders', '-p', '0', '-K:', '-z', 'zstd', '-Xenable.idempotence=true')
@@ -50,7 +54,7 @@ class Clients(unittest.TestCase):
         terminal.expect(r'reader +billing-1 .* billing ', 60)
         terminal.expect(r'hot-key .* 7\d\.\d%', 60)
         terminal.expect('Replicas of orders-0')
-        if IS_KAFKA:
+        if SOFTWARE.is_kafka:
             terminal.expect(r'writer +producer \d+')
             terminal.keys('W')
             terminal.expect('members of consumer groups')
@@ -88,6 +92,4 @@ class Clients(unittest.TestCase):
         self.assertGreater(float(next(row for row in rows if row['client_id'] == 'price crawler')['per_second.bytes_in']), 0)
 
 
-if __name__ == '__main__':
-    need('tmux', 'kcat')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

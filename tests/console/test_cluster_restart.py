@@ -1,6 +1,6 @@
 """Runs `cluster restart` on real nodes, under the traffic of an idempotent producer and a group consumer from librdkafka.
 
-The console's command asks this process to restart a node. ALL_VARIANTS=1 adds the run with five brokers, dedicated controllers and
+The console's command asks this process to restart a node. The long suite adds the run with five brokers, dedicated controllers and
 the failure cases.
 """
 import collections
@@ -16,24 +16,28 @@ import threading
 import unittest
 from pathlib import Path
 
-from tests.console import rack_fixture
-from tests.console.rack_fixture import BROKER, COMBINED, CONTROLLER, FULL, IS_KAFKA, run
-from tests.support.cluster import free_ports, wait_for
-from tests.support.programs import BARNABAS, need
+import pytest
 
-PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/release/tests/integration/sequence_producer')
+from tests.console import rack_fixture
+from tests.console.rack_fixture import BROKER, COMBINED, CONTROLLER, run
+from tests.support.cluster import free_ports, wait_for
+from tests.support.programs import BARNABAS, SEQUENCE_PRODUCER
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
+SOFTWARE = THIS_BUILD
 # Setting the session timeout turns off fast failure detection, which would move the leaders of a briefly delayed broker.
 SETTINGS = ['min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=3',
             'group.initial.rebalance.delay.ms=0', 'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=9000']
 THREE_NODES = [(COMBINED, 'a'), (COMBINED, 'b'), (COMBINED, 'c')]
 ASK = 'import socket, sys; s = socket.create_connection((sys.argv[1], int(sys.argv[2]))); s.send(sys.argv[3].encode()); sys.exit(s.recv(1)[0])'
-variant = unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
 
 
 class Traffic:
     def __init__(self, test, cluster, partitions):
         self.test, self.root = test, Path(cluster.root)
-        self.producer = self.spawn('producer', PRODUCER, cluster.bootstrap, 'orders', '10000000', '200', str(partitions))
+        self.producer = self.spawn('producer', SEQUENCE_PRODUCER, cluster.bootstrap, 'orders', '10000000', '200', str(partitions))
         self.consumer = self.spawn('consumer', 'kcat', '-b', cluster.bootstrap, '-u', '-X', 'auto.offset.reset=earliest',
                                    '-X', 'auto.commit.interval.ms=200', '-G', 'readers', 'orders')
         wait_for('the consumer reads', lambda: self.read('consumer.out'))
@@ -68,7 +72,7 @@ class Traffic:
 
 class Restart(unittest.TestCase):
     def start(self, layout, partitions=6, replicas=3):
-        self.cluster = rack_fixture.start(self, layout, *SETTINGS)
+        self.cluster = rack_fixture.start(self, layout, *SETTINGS, software=SOFTWARE)
         self.restarted, self.leading, self.console = [], [], None
         self.on_command = self.restart_node
         test = self
@@ -135,11 +139,11 @@ class Restart(unittest.TestCase):
         self.spawn(*self.command, '--broker', str(active))
         self.assertEqual(self.console.wait(300), -signal.SIGKILL)
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'interrupted')])
-        self.assertEqual(self.in_maintenance(), [] if IS_KAFKA else [active])
+        self.assertEqual(self.in_maintenance(), [] if SOFTWARE.is_kafka else [active])
         self.assertIn('is unfinished', run(self.cluster, *self.command, status=1))
         result = run(self.cluster, 'change', 'resume', 'last', '--format', 'json')
         self.assertEqual([(node['node'], node['state'], node['verified']) for node in result['nodes']], [(active, 'done', True)])
-        self.assertRegex(result['nodes'][0]['new_version'], r'metadata.version' if IS_KAFKA else r'^\d+\.\d+')
+        self.assertRegex(result['nodes'][0]['new_version'], r'metadata.version' if SOFTWARE.is_kafka else r'^\d+\.\d+')
         self.assertEqual((self.restarted, self.leading), ([active], []))
         self.assertEqual(self.assignments(), before)
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'done')])
@@ -147,10 +151,11 @@ class Restart(unittest.TestCase):
         traffic.verify()
 
     def start_five(self):
-        self.start([(COMBINED, 'c'), (COMBINED, 'a'), (COMBINED, 'b'), (BROKER, 'a'), (BROKER, 'c')], 60 if IS_KAFKA else 300)
-        return Traffic(self, self.cluster, 60 if IS_KAFKA else 300), self.assignments()
+        self.start([(COMBINED, 'c'), (COMBINED, 'a'), (COMBINED, 'b'), (BROKER, 'a'), (BROKER, 'c')], 60 if SOFTWARE.is_kafka else 300)
+        return Traffic(self, self.cluster, 60 if SOFTWARE.is_kafka else 300), self.assignments()
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_five_brokers(self):
         traffic, before = self.start_five()
         order = {1: [2, 4, 3, 5, 1], 2: [3, 1, 5, 4, 2], 3: [2, 4, 1, 5, 3]}[self.cluster.active_controller().node_id]
@@ -161,7 +166,8 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.assignments(), before)
         traffic.verify()
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_five_brokers_with_a_kill_in_every_step(self):
         traffic, before = self.start_five()
         self.kill_console_in_command(3)
@@ -172,7 +178,7 @@ class Restart(unittest.TestCase):
             if patterns is None:
                 self.assertEqual(self.console.wait(300), -signal.SIGKILL)
             else:
-                for pattern in patterns[:1] if IS_KAFKA else patterns:
+                for pattern in patterns[:1] if SOFTWARE.is_kafka else patterns:
                     self.read_until(pattern)
                 self.kill_console()
             self.spawn('change', 'resume', 'last')
@@ -183,7 +189,8 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.assignments(), before)
         traffic.verify()
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_dedicated_controllers(self):
         self.start([(CONTROLLER, None)] * 3 + [(BROKER, None)] * 3)
         traffic, active = Traffic(self, self.cluster, 6), self.cluster.active_controller().node_id
@@ -195,7 +202,8 @@ class Restart(unittest.TestCase):
         self.assertIn('1 controller could not be verified', run(self.cluster, *self.command, '--broker', '1', '--map', unreachable))
         traffic.verify()
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_a_single_node_with_standard_apis(self):
         self.start([(COMBINED, None)], replicas=1)
         self.assertIn('quorum would lose its majority', run(self.cluster, *self.command, status=1))
@@ -204,7 +212,8 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.console.wait(300), 0)
         self.assertIn('restarted; version with metadata.version', self.console.stdout.read())
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_failures(self):
         self.start(THREE_NODES)
         before = self.assignments()
@@ -220,7 +229,8 @@ class Restart(unittest.TestCase):
         self.assertEqual((self.restarted, self.assignments()), ([1], before))
         self.assertIn('has ended', run(self.cluster, 'change', 'resume', 'last', status=1))
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_ctrl_c_during_the_command(self):
         self.start(THREE_NODES)
         before = self.assignments()
@@ -236,7 +246,8 @@ class Restart(unittest.TestCase):
         run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '60')
         self.assertEqual(self.assignments(), before)
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_giving_up_restores_the_leaders(self):
         self.start(THREE_NODES)
         before = self.assignments()
@@ -247,7 +258,8 @@ class Restart(unittest.TestCase):
             run(self.cluster, 'change', 'undo', step)
         wait_for('the leaders are back', lambda: self.assignments() == before)
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_the_operator_restarts_and_a_second_run_is_refused(self):
         self.start(THREE_NODES)
         self.spawn('cluster', 'restart', '--rack', 'b')
@@ -264,7 +276,8 @@ class Restart(unittest.TestCase):
         self.read_until('Restarted 1 node.')
         self.assertEqual(self.console.wait(60), 0)
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_refusals(self):
         self.start(THREE_NODES)
         self.assertIn('{host} or {id}', run(self.cluster, 'cluster', 'restart', '--exec', 'systemctl restart barnabasd', status=2))
@@ -286,6 +299,5 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.restarted, [2])
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA,
+                only=['Restart.test_killed_and_resumed', 'Restart.test_five_brokers', 'Restart.test_dedicated_controllers'])

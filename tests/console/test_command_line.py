@@ -1,7 +1,4 @@
-"""The console's shell commands against a real broker: listing, creating, validating and Tab completion.
-
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
-"""
+"""The console's shell commands against a real broker: listing, creating, validating and Tab completion."""
 import os
 import re
 import shutil
@@ -9,17 +6,21 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.support import apache_kafka_fixture
+import pytest
+
 from tests.support.cluster import Cluster, read, wait_for
 from tests.support.programs import BARNABAS, BARNABASD, CONSOLE_DRIVER
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
+
+SOFTWARE = THIS_BUILD
 
 
 class CommandLine(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.cluster = kind(1, 'num.partitions=2', 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
-                           'group.initial.rebalance.delay.ms=0').start()
+        cls.cluster = Cluster(1, 'num.partitions=2', 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
+                              'group.initial.rebalance.delay.ms=0', software=SOFTWARE).start()
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.kcat('-P', '-t', 'orders', '-p', '1', data=b'first\n')
         cls.cluster.kcat('-G', 'billing', '-X', 'auto.offset.reset=earliest', '-e', 'orders')
@@ -96,7 +97,7 @@ class CommandLine(unittest.TestCase):
     def test_settings_that_are_listed_only_when_set(self):
         self.assertIn('1000000', self.barnabas('broker alter-config 1 follower.replication.throttled.rate=1MB --dry-run'))
 
-    @unittest.skipIf(apache_kafka_fixture.JARS, 'Apache Kafka lacks the settings of barnabasd')
+    @pytest.mark.not_in_variants('Apache Kafka lacks the settings of barnabasd')
     def test_every_dynamic_setting_of_barnabasd_is_known(self):
         """DescribeConfigs omits barnabasd's own settings until they are set, so the console has a list of them."""
         settings = subprocess.check_output([BARNABASD, '--help=settings'], text=True).split('TOPIC SETTINGS')[0]
@@ -196,5 +197,4 @@ class CommandLine(unittest.TestCase):
             wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -200,7 +200,3 @@ connect.west.bearer.auth.token = hunter
         path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'tagged_format.tape')
         for line, status in (('topic describe orders', 0), ('connector list', 3), ('connector plugins', 3)):
             self.run_command('%s --replay %s' % (line, path), status)
-
-
-if __name__ == '__main__':
-    unittest.main()

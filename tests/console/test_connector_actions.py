@@ -1,26 +1,34 @@
-"""Tests the actions on connectors against the mock worker. The cases mostly wait, so they run at the same time.
+"""Tests the actions on connectors against the mock worker.
 
-Every secret contains SECRET, which no output and no file of the console may contain. Arguments select cases.
+Every secret contains SECRET, which no output and no file of the console may contain.
 """
-import concurrent.futures
 import json
 import os
 import pathlib
 import shlex
 import subprocess
-import sys
 import tempfile
 import unittest
 
+import pytest
+
 from tests.support.cluster import Broker
 from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
+pytestmark = pytest.mark.needs('tmux')
 SECRETS = {'connection.password': 'SECRET1', 'unlock.phrase': 'SECRET2', 'url': 'db://ann:SECRET3@host/a',
            'transforms': 's', 'transforms.s.type': 'shop.Sign', 'transforms.s.salt': 'SECRET4'}
 UNDO = 'change undo last'
 broker = cluster_id = None
+
+
+def setUpModule():
+    global broker, cluster_id
+    broker = Broker().start()
+    cluster_id = json.loads(console('topic create t 2 1 --format json'))['plan']['cluster'].split()[0]
+    console('topic produce t-0', 'a\nb\nc\n')
 
 
 class Actions(unittest.TestCase):
@@ -251,21 +259,3 @@ class Actions(unittest.TestCase):
 
 def console(line, text=None):
     return subprocess.check_output([BARNABAS, '-b', broker.address, '--timeout', '60', *line.split()], input=text, text=True)
-
-
-if __name__ == '__main__':
-    need('tmux')
-    broker = Broker()
-    try:
-        broker.start()
-        cluster_id = json.loads(console('topic create t 2 1 --format json'))['plan']['cluster'].split()[0]
-        console('topic produce t-0', 'a\nb\nc\n')
-        names = sys.argv[1:] or unittest.defaultTestLoader.getTestCaseNames(Actions)
-        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
-            problems = [problem for result in pool.map(lambda name: Actions(name).run(), names) for problem in result.errors + result.failures]
-    finally:
-        broker.close()
-    for case, trace in problems:
-        print(case, trace, sep='\n')
-    print('%d cases, %d problems' % (len(names), len(problems)))
-    sys.exit(bool(problems))

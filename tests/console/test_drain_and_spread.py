@@ -1,7 +1,6 @@
 """Drains and spreads a broker of a four-node cluster under traffic, with and without a throttle.
 
-ROUNDS is the number of alternating drains and spreads (default 2; use 20 before a release).
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
+ROUNDS is the number of alternating drains and spreads (use --constant ROUNDS=20 before a release).
 """
 import json
 import os
@@ -12,13 +11,18 @@ import subprocess
 import time
 import unittest
 
-from tests.console.test_evacuate_broker import TOPIC, Load
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster
-from tests.support.programs import BARNABAS, need
-from tests.support.tmux_driver import Terminal
+import pytest
 
-ROUNDS = int(os.environ.get('ROUNDS', 2))
+from tests.console.test_evacuate_broker import TOPIC, Load
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux', 'kcat')]
+SOFTWARE = THIS_BUILD
+ROUNDS = 2
 PARTITIONS = {TOPIC: 14, 'payments': 7, 'empty': 5}
 FILLER = b'x' * 999
 
@@ -26,10 +30,9 @@ FILLER = b'x' * 999
 class Reassignment(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
         # Small fetches let a throttle take hold before the small partitions have been copied.
-        cls.servers = kind(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', ANY_DISK_USAGE,
-                           *KAFKA_TIMEOUTS).start()
+        cls.servers = Cluster(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', ANY_DISK_USAGE,
+                              *KAFKA_TIMEOUTS, software=SOFTWARE).start()
         cls.addClassCleanup(cls.servers.close)
         cls.command = [BARNABAS, '-b', cls.servers.bootstrap]
         for topic, count in PARTITIONS.items():
@@ -123,6 +126,4 @@ class Reassignment(unittest.TestCase):
         self.run_json('cluster', 'throttle', 'off')
 
 
-if __name__ == '__main__':
-    need('tmux', 'kcat')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -1,7 +1,5 @@
 """Broker maintenance with the console: evacuating and restoring leaders, draining, and resuming interrupted
 actions.
-
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
 """
 import json
 import os
@@ -10,13 +8,18 @@ import subprocess
 import threading
 import unittest
 
+import pytest
+
 from tests.console import socks_proxy
 from tests.integration import test_dropped_responses
-from tests.support import apache_kafka_fixture
 from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster, wait_for
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import STATE, Terminal
+from tests.support.variants import Variant
 
+pytestmark = pytest.mark.needs('tmux', 'kcat')
+SOFTWARE = THIS_BUILD
 TOPIC = 'aa-orders'
 # Each broker leads 60 partitions. The console moves 50 leaders at a time, so an evacuation takes two steps.
 PARTITIONS = 180
@@ -84,8 +87,7 @@ class FirstBatchProxy(socks_proxy.Proxy):
 class Maintenance(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.servers = kind(3, ANY_DISK_USAGE, *SETTINGS).start()
+        cls.servers = Cluster(3, ANY_DISK_USAGE, *SETTINGS, software=SOFTWARE).start()
         cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
         cls.servers.wait_in_sync(TOPIC, PARTITIONS)
 
@@ -306,6 +308,4 @@ class Maintenance(unittest.TestCase):
         return [line for line in text.splitlines() if line.endswith('running')]
 
 
-if __name__ == '__main__':
-    need('tmux', 'kcat')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -81,7 +81,3 @@ class ForbiddenApis(unittest.TestCase):
             self.assertEqual(sum('DescribeQuorum' in line for line in terminal.screen().splitlines()), 1, terminal.screen())
             terminal.keys('8')
             terminal.expect('ListPartitionReassignments|hidden by ACLs.*\n(?s:.*)reassign', 20)
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -112,7 +112,3 @@ class Scripts(unittest.TestCase):
                 model = json.load(file)
         self.assertEqual(model['overview']['cluster_id'], 'castle')
         self.assertEqual(len(model['partitions']), 21)
-
-
-if __name__ == '__main__':
-    unittest.main(verbosity=2)

@@ -2,13 +2,18 @@
 import json
 import signal
 import subprocess
-import unittest
+
+import pytest
 
 from tests.console import rack_fixture
 from tests.console.incident_fixture import IncidentTest
 from tests.support.cluster import ANY_DISK_USAGE
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux')]
+WITH_FAILOVER = False
 
 
 class Healing(IncidentTest):
@@ -49,7 +54,7 @@ class Healing(IncidentTest):
         self.assertIn('a drain cordons all directories', refused.stderr)
 
         drain = self.follow_drain()
-        if rack_fixture.FULL:
+        if WITH_FAILOVER:
             controller = self.cluster.broker(self.run_json('quorum', 'describe')['leader'])
             controller.kill9()
             controller.start()
@@ -85,6 +90,4 @@ class Healing(IncidentTest):
         self.check_rebuild()
 
 
-if __name__ == '__main__':
-    need('tmux')
-    unittest.main()
+failover = Variant('long', 'maintenance', WITH_FAILOVER=True)

@@ -155,7 +155,3 @@ class IamLogin(Fixture):
         terminal.expect('(?i)connecting')
         terminal.keys('q')
         terminal.expect('status 0', 30)
-
-
-if __name__ == '__main__':
-    unittest.main()

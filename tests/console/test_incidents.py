@@ -1,27 +1,27 @@
 """Puts three real nodes into one incident after another. The live overview and `barnabas cluster check` must both give the
 severity and name the cause, and both must clear after the repair.
 
-Arguments select incidents by name. The full disk is a tmpfs in a private mount namespace.
+The full disk is a tmpfs in a private mount namespace.
 """
 import contextlib
 import os
 import signal
-import struct
 import subprocess
-import sys
 import threading
 import time
-import unittest
 
-import tests.support.cluster
+import pytest
+
 from tests.console.incident_fixture import IncidentTest
-from tests.integration.test_disk_full import Disk, in_namespace
-from tests.integration.test_log_dir_failure import TwoDirs
-from tests.support.kafka_client import Conn, text
-from tests.support.programs import BARNABASD, need
+from tests.integration.test_disk_full import Disk
+from tests.integration.test_log_dir_failure import TwoDirCluster
+from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABASD
 from tests.support.workload_fixture import Workload
 
-API_VERSIONS, DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 18, 21, 44
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.needs('tmux', 'kcat')]
+ONLY = []  # To select incidents: --constant "ONLY=['disk_low']"
+API_VERSIONS = 18
 BROKER_RESOURCE = 4
 
 
@@ -170,8 +170,7 @@ def log_dir_failed(t):
 def follower_lagging(t):
     t.change('topic', 'alter-config', 'orders', 'follower.replication.throttled.replicas=0:2')
     with Conn(t.cluster.broker(2).address) as conn:
-        conn.request(INCREMENTAL_ALTER_CONFIGS, 0, struct.pack('>ib', 1, BROKER_RESOURCE) + text('2') + struct.pack('>i', 1) +
-                     text('follower.replication.throttled.rate') + b'\0' + text('1000') + b'\0')
+        conn.set_broker_config('2', 'follower.replication.throttled.rate', '1000')
     t.cluster.broker(2).stop()
     t.cluster.kcat('-P', '-t', 'orders', '-p', '0', data=(b'x' * 999 + b'\n') * 5000)
     t.cluster.broker(2).start()
@@ -239,7 +238,7 @@ def consumer_gone(t):
 def unread_records_deleted(t):
     t.commit('late', 'letters', 0)
     with Conn(t.cluster.broker(t.cluster.partitions('letters')[0]['leader']).address) as conn:
-        conn.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + text('letters') + struct.pack('>iiqi', 1, 0, 2, 30000))
+        conn.delete_records('letters', 0, 2)
     yield
     t.expect_output(['group', 'check', 'late'], 1, '^warning +group late lost')
     offset = t.cluster.console('group', 'late', '--sample', '0')[0]['offsets'][0]
@@ -290,31 +289,21 @@ INCIDENTS = [
 ]
 
 
-class Cluster(tests.support.cluster.Cluster):
-    broker_type = TwoDirs
-
-
 class Incidents(Disk, IncidentTest):
     def test_incidents(self):
         self.mount_tmpfs()
-        cluster = Cluster(3, 'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=0',
-                          'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=4000')
+        cluster = TwoDirCluster(3, 'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=0',
+                                'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=4000')
         cluster.broker(3).settings[-1] = 'log.dirs=' + self.data
         self.start(cluster)
         self.change('topic', 'create', 'orders', '3', '3')
         self.change('topic', 'create', 'letters', '1', '3')
         cluster.kcat('-P', '-t', 'letters', data=b'a\nb\nc\n')
         for incident, severity, cause in INCIDENTS:
-            if sys.argv[1:] and incident.__name__ not in sys.argv:
+            if ONLY and incident.__name__ not in ONLY:
                 continue
             print(incident.__name__, flush=True)
             with contextlib.contextmanager(incident)(self):
                 self.expect_causes(severity, cause)
             self.change('cluster', 'check', '--wait')
             self.terminal.expect_gone(cause + '|(Describe|List)[A-Z][a-z]+', 20)  # Request errors must clear too.
-
-
-if __name__ == '__main__':
-    need('tmux', 'kcat', 'unshare')
-    in_namespace()
-    unittest.main(argv=sys.argv[:1])

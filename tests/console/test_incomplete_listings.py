@@ -111,7 +111,3 @@ class Listings(unittest.TestCase):
         self.assertIn(' >=10 ', table)
         self.assertEqual([(group['lag'], group['lower_bounds']['lag']) for group in json.loads(document)], [(10, 10)])
         self.assertEqual([(row['lag'], row['lower_bounds.lag']) for row in csv.DictReader(lines.splitlines())], [('10', '10')])
-
-
-if __name__ == '__main__':
-    unittest.main()

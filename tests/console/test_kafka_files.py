@@ -1,7 +1,6 @@
 """The files of Kafka's tools: reassignment, election and delete-records JSON, and the offsets CSV.
 
 The formats are those of Kafka 4.4.0; tests/interop/console_files.py exchanges them with its tools.
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
 """
 import json
 import os
@@ -9,9 +8,15 @@ import pathlib
 import subprocess
 import unittest
 
-from tests.support import apache_kafka_fixture
+import pytest
+
 from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
+
+pytestmark = pytest.mark.needs('kcat')
+SOFTWARE = THIS_BUILD
 
 
 def entry(topic, partition, **members):
@@ -23,9 +28,8 @@ class Fixture(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.servers = kind(3, 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=2', 'min.insync.replicas=1',
-                           'share.coordinator.state.topic.num.partitions=1')
+        cls.servers = Cluster(3, 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=2', 'min.insync.replicas=1',
+                              'share.coordinator.state.topic.num.partitions=1', software=SOFTWARE)
         cls.addClassCleanup(cls.servers.close)
         for broker in cls.servers.brokers:
             broker.more_dirs = [broker.data + '2']
@@ -121,7 +125,8 @@ class Files(Fixture):
         self.assertEqual(sorted(p['replicas'] for p in json.loads(self.read('plan'))['partitions']), [[2], [3]])
         self.expect_replicas('orders', [1], [1])
 
-    @unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'tests/interop/run.sh runs it')
+    @pytest.mark.long
+    @pytest.mark.interop
     def test_log_dirs_throttles_and_undo(self):
         self.create('disks', [1, 2], records=b'x\n')
 
@@ -189,6 +194,4 @@ class Files(Fixture):
         self.expect_start('b:0', 10)
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

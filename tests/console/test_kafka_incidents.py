@@ -1,13 +1,13 @@
-"""Incidents on three nodes of Apache Kafka 4.4.0: a share group and a lost quorum.
-
-APACHE_KAFKA_JARS must be set.
-"""
+"""Incidents on three nodes of Apache Kafka 4.4.0: a share group and a lost quorum."""
 import subprocess
-import unittest
+
+import pytest
 
 from tests.console.incident_fixture import IncidentTest
-from tests.support.apache_kafka_fixture import ApacheCluster, java
-from tests.support.programs import need
+from tests.support.cluster import Cluster
+from tests.support.software import KAFKA
+
+pytestmark = [pytest.mark.long, pytest.mark.interop, pytest.mark.needs('java', 'kcat', 'tmux')]
 
 
 class Incidents(IncidentTest):
@@ -21,7 +21,7 @@ class Incidents(IncidentTest):
             return state()[2] not in ([], [None])
 
         self.change('topic', 'create', 'jobs', '1', '3')
-        consumer = subprocess.Popen(java('org.apache.kafka.tools.consumer.ConsoleShareConsumer', '--bootstrap-server', self.cluster.bootstrap,
+        consumer = subprocess.Popen(KAFKA.java('org.apache.kafka.tools.consumer.ConsoleShareConsumer', '--bootstrap-server', self.cluster.bootstrap,
                                          '--topic', 'jobs', '--group', 'workers'), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(consumer.wait)
         self.addCleanup(consumer.kill)
@@ -42,13 +42,8 @@ class Incidents(IncidentTest):
         self.expect_output(['cluster', 'check'], 2, '^critical +no controller', address=self.cluster.broker(1).controller_address)
 
     def test_incidents(self):
-        self.start(ApacheCluster(3, 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1'))
+        self.start(Cluster(3, 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1', software=KAFKA))
         for incident in self.share_group, self.quorum_lost:
             with self.subTest(incident.__name__):
                 self.terminal.keys('1')
                 incident()
-
-
-if __name__ == '__main__':
-    need('java', 'kcat', 'tmux')
-    unittest.main()

@@ -118,7 +118,3 @@ class OperatorTasks(unittest.TestCase):
         self.terminal.keys('1')
         self.terminal.expect('Records/s')
         self.run_task('why is group readers stuck', 3, ('5', '^readers'), ('Enter', r'^letters .*(stalled|stopped).*$'))
-
-
-if __name__ == '__main__':
-    unittest.main(verbosity=2)

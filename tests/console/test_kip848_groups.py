@@ -1,6 +1,6 @@
 """Tests the console with a KIP-848 consumer group: members, assignments and offset reset.
 
-The test runs on Apache Kafka and on Barnabas. APACHE_KAFKA_JARS must be set.
+The test runs on Apache Kafka and on Barnabas.
 """
 import json
 import os
@@ -8,19 +8,22 @@ import subprocess
 import time
 import unittest
 
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
+import pytest
 
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+
+pytestmark = [pytest.mark.long, pytest.mark.interop, pytest.mark.needs('java', 'kcat')]
 TOPIC, GROUP, PARTITIONS = 'orders', 'modern', 4
 
 
 class Groups(unittest.TestCase):
-    cluster_type = apache_kafka_fixture.ApacheCluster
+    software = KAFKA
 
     def setUp(self):
-        self.broker, = self.cluster_type(1, 'offsets.topic.replication.factor=1', 'group.consumer.heartbeat.interval.ms=500',
-                                         'group.consumer.min.heartbeat.interval.ms=500').start().brokers
+        self.broker, = Cluster(1, 'offsets.topic.replication.factor=1', 'group.consumer.heartbeat.interval.ms=500',
+                               'group.consumer.min.heartbeat.interval.ms=500', software=self.software).start().brokers
         self.address = self.broker.address
         self.consumers = []
 
@@ -49,7 +52,7 @@ class Groups(unittest.TestCase):
 
     def consume(self):
         self.consumers.append(subprocess.Popen(
-            apache_kafka_fixture.java('org.apache.kafka.tools.consumer.ConsoleConsumer', '--bootstrap-server', self.address, '--topic', TOPIC, '--group',
+            KAFKA.java('org.apache.kafka.tools.consumer.ConsoleConsumer', '--bootstrap-server', self.address, '--topic', TOPIC, '--group',
                         GROUP, '--from-beginning', '--command-property', 'group.protocol=consumer', '--command-property',
                         'auto.commit.interval.ms=100'), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
 
@@ -77,9 +80,4 @@ class Groups(unittest.TestCase):
 
 
 class GroupsOnBarnabas(Groups):
-    cluster_type = Cluster
-
-
-if __name__ == '__main__':
-    need('java', 'kcat')
-    unittest.main()
+    software = THIS_BUILD

@@ -1,23 +1,24 @@
-"""Moves replicas between log directories and cordons directories, from the command line and with keys.
-
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
-"""
+"""Moves replicas between log directories and cordons directories, from the command line and with keys."""
 import glob
-import os
 import unittest
 
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
-from tests.support.tmux_driver import Terminal
+import pytest
 
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'tmux')]
+SOFTWARE = THIS_BUILD
 THROTTLE = 'replica.alter.log.dirs.io.max.bytes.per.second'
 RECORDS = b''.join(b'%0999d\n' % number for number in range(4000))
 
 
 class LogDirs(unittest.TestCase):
     def setUp(self):
-        self.servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster)(1)
+        self.servers = Cluster(1, software=SOFTWARE)
         self.addCleanup(self.servers.close)
         broker = self.servers.broker(1)
         self.first, self.second = broker.data, broker.data + '2'
@@ -57,7 +58,7 @@ class LogDirs(unittest.TestCase):
 
     def check_keys(self):
         self.command('broker', 'alter-config', '1', THROTTLE + '=1KiB')
-        terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(BARNABAS),
+        terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, BARNABAS,
                                                               self.servers.bootstrap), columns=130)
         self.addCleanup(terminal.close)
         terminal.expect('^ok ')
@@ -79,6 +80,4 @@ class LogDirs(unittest.TestCase):
         self.assertTrue(self.servers.kcat('-C', '-t', 'orders', '-p', '0', '-e', '-q') == RECORDS)
 
 
-if __name__ == '__main__':
-    need('kcat', 'tmux')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

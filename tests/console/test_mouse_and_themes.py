@@ -6,19 +6,21 @@ console in the protocol that the console has asked for.
 import fcntl
 import os
 import pty
-import shutil
 import signal
 import struct
 import subprocess
-import sys
 import termios
 import threading
 import time
 import unittest
 
+import pytest
+
+from tests.support.programs import CONSOLE_DRIVER
 from tests.support.tmux_driver import STATE, Terminal
 
-CONSOLE = '%s --mock %s' % (os.environ['CONSOLE_DRIVER'], os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens', 'cluster.json'))
+pytestmark = pytest.mark.needs('tmux')
+CONSOLE = '%s --mock %s' % (CONSOLE_DRIVER, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens', 'cluster.json'))
 INI = os.path.join(STATE.name, 'config', 'barnabas', 'console.ini')
 COLUMNS, ROWS = 100, 30
 WHEEL_UP, WHEEL_DOWN = 64, 65
@@ -157,9 +159,3 @@ class Settings(Case):
             done = subprocess.run(CONSOLE.split() + arguments, capture_output=True, text=True, timeout=60, start_new_session=True)
             self.assertEqual(done.returncode, 2)
             self.assertIn(expected, done.stderr)
-
-
-if __name__ == '__main__':
-    if shutil.which('tmux') is None:
-        sys.exit(77)
-    unittest.main(verbosity=2)

@@ -1,6 +1,6 @@
 """On the realistic cluster, the console knows the whole cluster whichever view is open.
 
-The expected values come from the workload, which knows what it wrote and committed. With APACHE_KAFKA_JARS set, the
+The expected values come from the workload, which knows what it wrote and committed. In the variant `kafka`, the
 brokers are Apache Kafka.
 """
 import re
@@ -8,14 +8,19 @@ import signal
 import subprocess
 import unittest
 
-from tests.support.apache_kafka_fixture import JARS
+import pytest
+
 from tests.support.cluster import parse_listing, view_command, wait_for
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.realistic_cluster_fixture import HOT_PARTITION, TOPICS, RealisticCluster, partitions_of
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
 from tests.support.workload_fixture import Client
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux')]
+SOFTWARE = THIS_BUILD
 # None of these views shows a group or a partition.
 VIEWS = {'6': 'quorum', '2': 'brokers', '9': 'configs', '0': 'log-dirs'}
 
@@ -57,7 +62,7 @@ class WholeCluster(unittest.TestCase):
             return max((p for p in replay('partitions') if p['topic'] in TOPICS), key=lambda p: p['rate_milli'] or 0)
 
         wait_for('the hot partition has the highest rate', lambda: (lambda p: (p['topic'], p['partition']))(busiest()) == HOT_PARTITION)
-        if JARS:
+        if SOFTWARE.is_kafka:
             self.assertIsNone(busiest()['bytes_out_per_second'])
         else:
             wait_for('the leader reports bytes', lambda: all(busiest()['bytes_%s_per_second' % way] for way in ('in', 'out')))
@@ -91,7 +96,7 @@ class WholeCluster(unittest.TestCase):
     def test_whole_cluster(self):
         # The frozen broker stays in the ISR, where only its lag can reveal it.
         self.cluster = RealisticCluster(3, 'replica.lag.time.max.ms=600000', 'broker.session.timeout.ms=600000',
-                                        *KAFKA_SETTINGS if JARS else (), kafka=bool(JARS))
+                                        *KAFKA_SETTINGS if SOFTWARE.is_kafka else (), software=SOFTWARE)
         self.addCleanup(self.cluster.close)
         self.workload = self.cluster.start().workload
         self.terminal = Terminal('%s -b %s --interval 1' % (BARNABAS, self.cluster.bootstrap), 200, 50)
@@ -105,6 +110,4 @@ class WholeCluster(unittest.TestCase):
         self.assertNotIn(None, graph)
 
 
-if __name__ == '__main__':
-    need('tmux', *['java'] * bool(JARS))
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

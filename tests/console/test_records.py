@@ -1,4 +1,4 @@
-"""Tests searching, following and producing records on three nodes. Set APACHE_KAFKA_JARS to use Apache Kafka."""
+"""Tests searching, following and producing records on three nodes."""
 import base64
 import http.server
 import json
@@ -9,14 +9,19 @@ import ssl
 import struct
 import subprocess
 import threading
-import unittest
+
+import pytest
 
 from tests.console.records_fixture import RecordsTest
-from tests.support import apache_kafka_fixture, kafka_client, tmux_driver
+from tests.support import kafka_client, tmux_driver
 from tests.support.cluster import Cluster, read, wait_for
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of, crc32c
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'tmux', 'openssl')]
+SOFTWARE = THIS_BUILD
 # ORDER_BYTES is ORDER as written by the DatumWriter of Apache Avro for Python 1.11.1.
 SCHEMA = {'type': 'record', 'name': 'Order', 'namespace': 'shop', 'fields': [
     {'name': 'id', 'type': 'long'}, {'name': 'by', 'type': 'string'}, {'name': 'price', 'type': 'double'},
@@ -54,8 +59,7 @@ class Registry(http.server.BaseHTTPRequestHandler):
 class Records(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.servers = cluster(3, 'offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=100').start()
+        cls.servers = Cluster(3, 'offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=100', software=SOFTWARE).start()
         cls.addClassCleanup(cls.servers.close)
 
     def append(self, batch):
@@ -179,12 +183,10 @@ class Records(RecordsTest):
         self.produce('first', 'poison', 'third')
         with kafka_client.Conn(self.leader().address) as conn:
             def commit():
-                found = conn.request(10, 0, kafka_client.text('stuck'))
-                error, node = found.take('hi')
+                error, node = conn.find_coordinator('stuck')
                 if error == 0:
                     with kafka_client.Conn(self.servers.broker(node).address) as coordinator:
-                        body = kafka_client.text('stuck') + struct.pack('>ihqi', -1, 0, -1, 1) + kafka_client.text(self.topic)
-                        return coordinator.request(8, 2, body + struct.pack('>iiqh', 1, 0, 1, 0)).data[-2:] == b'\0\0'
+                        return coordinator.commit_offsets('stuck', self.topic, {0: 1}) == {0: 0}
             wait_for('the commit', commit)
         self.assertRegex(self.screens('5', ':group stuck', 'Enter', 'Enter')[-1], '(?s)offset 1, .*poison')
 
@@ -336,6 +338,4 @@ class Records(RecordsTest):
                 terminal.expect('^Cancelled: 0 records')
 
 
-if __name__ == '__main__':
-    need('kcat', 'tmux', 'openssl')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -1,24 +1,27 @@
-"""Tests the schema commands and views. With the argument --apicurio URL or --karapace URL, it runs the shared cases against that real registry."""
+"""Tests the schema commands and views.
+
+For a real Karapace, run the class Karapace with --constant "REAL_URL='http://...'".
+"""
 import csv
 import io
 import json
 import os
 import pathlib
 import random
-import sys
-import unittest
 import urllib.parse
 import urllib.request
 
+import pytest
+
 from tests.console.mock_registry import APICURIO, KARAPACE, MockRegistry
 from tests.console.records_fixture import RecordsTest
-from tests.console.test_resource_use import CHECK_TIMES, Console
+from tests.console.test_resource_use import Console
 from tests.support.cluster import Cluster, read, wait_for
-from tests.support.programs import BARNABAS, CONSOLE_DRIVER
+from tests.support.java import apicurio
+from tests.support.variants import Variant
 
-# The module with the pseudo-terminal requires these variables.
-os.environ.update(BARNABAS=BARNABAS, CONSOLE_DRIVER=CONSOLE_DRIVER, MOCK_CLUSTER='')
-REAL_URL = sys.argv[2] if sys.argv[1:2] in (['--apicurio'], ['--karapace']) else None
+REAL_URL = None
+CHECK_TIMES = False  # The limit on time needs an idle machine.
 MONEY = 'syntax = "proto3";\nmessage Money {\n  int64 cents = 1;\n}\n'
 PRICE = 'syntax = "proto3";\nimport "money.proto";\nmessage Price {\n  Money net = 1;\n}\n'
 
@@ -31,17 +34,17 @@ def record(**fields):
 def setUpModule():
     os.environ['no_proxy'] = '*'
     RegistryTest.servers = Cluster(1).start()
-    unittest.addModuleCleanup(RegistryTest.servers.close)
 
 
 class RegistryTest(RecordsTest):
     product = KARAPACE
+    real_url = None
 
     def setUp(self):
         super().setUp()
         self.mock = MockRegistry(self.product)
         self.addCleanup(self.mock.close)
-        self.url = REAL_URL or self.mock.url
+        self.url = self.real_url or REAL_URL or self.mock.url
         self.command += ['--schema-registry', self.url]
         self.topic += '.%s%d' % (self.product[0], os.getpid())
         self.subject = self.topic + '-value'
@@ -180,8 +183,17 @@ class Karapace(RegistryTest):
 
 class Apicurio(Karapace):
     product = APICURIO
-    if not REAL_URL:
-        test_terminal = None
+    test_terminal = None
+
+
+@pytest.mark.long
+@pytest.mark.interop
+class RealApicurio(Karapace):
+    product = APICURIO
+
+    @classmethod
+    def setUpClass(cls):
+        cls.real_url = cls.enterClassContext(apicurio())
 
 
 class Limits(RegistryTest):
@@ -294,5 +306,4 @@ class Limits(RegistryTest):
             self.assertLess(times[-1], 0.05)
 
 
-if __name__ == '__main__':
-    unittest.main(argv=[sys.argv[0], sys.argv[1][2:].title()] if REAL_URL else None)
+timed = Variant('long', 'maintenance', only=['Limits'], CHECK_TIMES=True)

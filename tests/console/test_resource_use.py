@@ -1,6 +1,6 @@
 """Measures the console's latency, memory use and terminal output against a mock cluster.
 
-The limits on times apply only with CHECK_TIMES=1, which needs an idle machine. If SANITIZED is set, memory is not limited.
+The limits on times apply only in the variant `timed`, which needs an idle machine. With a sanitizer, memory is not limited.
 """
 import fcntl
 import os
@@ -14,12 +14,15 @@ import termios
 import time
 import unittest
 
+import pytest
+
 from tests.console.test_ui_with_faulty_cluster import Mock
 from tests.support.mock_connect import MockConnect
-from tests.support.programs import BARNABAS, CONSOLE_DRIVER
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER, is_sanitized
+from tests.support.tmux_driver import STATE
+from tests.support.variants import Variant
 
-STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
-CHECK_TIMES, SANITIZED = os.environ.get('CHECK_TIMES'), os.environ.get('SANITIZED')
+CHECK_TIMES = False
 MUTATING_APIS = ['AlterPartitionReassignments', 'ElectLeaders', 'OffsetCommit', 'OffsetDelete', 'IncrementalAlterConfigs', 'CreateTopics',
             'CreatePartitions', 'DeleteTopics', 'DeleteGroups', 'UnregisterBroker']
 LARGE = {
@@ -116,7 +119,7 @@ class ResourceUse(unittest.TestCase):
               (min(paints) * 1e3, known * 1e3, resident / 1024))
         if CHECK_TIMES:
             self.assertLess(min(paints), 0.2)
-        if not SANITIZED:
+        if not is_sanitized(BARNABAS):
             self.assertLess(resident, 64 << 10)
 
     def test_key_latency_with_slow_brokers(self):
@@ -133,7 +136,7 @@ class ResourceUse(unittest.TestCase):
             if CHECK_TIMES:
                 self.assertLess(times[len(times) // 4], 0.05)
 
-    @unittest.skipUnless(CHECK_TIMES, 'tests/long.sh maintenance runs this test')
+    @pytest.mark.only_in_variants('checks times')
     def test_key_latency_with_500_connectors(self):
         connect = MockConnect()
         self.addCleanup(connect.close)
@@ -151,7 +154,7 @@ class ResourceUse(unittest.TestCase):
                 print('500 connectors, delayed by %d s: median repaint %.1f ms, slowest %.1f ms' % (connect.delay_s, times[20] * 1e3, times[-1] * 1e3))
                 self.assertLess(times[35], 0.05)
 
-    @unittest.skipUnless(CHECK_TIMES, 'tests/long.sh maintenance runs this test')
+    @pytest.mark.only_in_variants('checks times')
     def test_the_preview_of_a_large_change(self):
         """Scrolling a preview of 13,000 rows must only process the visible page."""
         with Mock(brokers=3, **LARGE) as mock, Console(mock.bootstrap) as console:
@@ -252,5 +255,4 @@ class ResourceUse(unittest.TestCase):
                 self.assertEqual(mutations, {'AlterPartitionReassignments': 1})
 
 
-if __name__ == '__main__':
-    unittest.main(verbosity=2)
+timed = Variant('long', 'maintenance', CHECK_TIMES=True)

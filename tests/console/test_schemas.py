@@ -8,8 +8,9 @@ import pathlib
 import re
 import struct
 import subprocess
-import unittest
 import uuid
+
+import pytest
 
 from tests.console.records_fixture import RecordsTest
 from tests.support import kafka_client
@@ -17,6 +18,7 @@ from tests.support.cluster import Cluster, wait_for, write_volume
 from tests.support.record_batch_builder import batch_of, varint
 from tests.support.schema_registry_fixture import Registry, reference
 
+pytestmark = pytest.mark.slow
 PROTOS = pathlib.Path(__file__).resolve().with_name('schemas')
 # A shop.Order as written by ProtobufSerializer of confluent-kafka 2.16.2, without the schema id.
 ORDER_INDEXES = b'\2\2'
@@ -118,7 +120,8 @@ class Schemas(RecordsTest):
         self.assertEqual([json.loads(value) for value in self.values(*self.url)],
                          [{'b': [{'f1': 1}] * 2000}, {'at': '9999-12-31T23:59:59.999999999Z'}, dict.fromkeys(fields), ['NaN', 'NaN', '-Infinity']])
 
-    @unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'sends 2,000 requests; set ALL_VARIANTS=1')
+    @pytest.mark.long
+    @pytest.mark.interop
     def test_binary_keys_that_resemble_ids(self):
         self.append(*[b'plain'] * 1001, keys=[struct.pack('>bi', 0, 100 + i) for i in range(1001)])
         self.append(framed(self.registry.add('a', '"long"'), b'\2'))
@@ -256,7 +259,3 @@ class Schemas(RecordsTest):
         self.assertRegex(screens[1], '(?s)offset 2.*key: Avro, schema 2.*"name": "Trip"')
         self.assertIn('key: Avro, schema 2', screens[2])
         self.assertIn('google.type.Date born = 2;', screens[3])
-
-
-if __name__ == '__main__':
-    unittest.main()

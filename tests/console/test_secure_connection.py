@@ -1,7 +1,5 @@
 """Tests the console's TLS, SASL, SOCKS5 and address mapping, and their error messages, against an Apache Kafka
 broker with one listener for each case.
-
-APACHE_KAFKA_JARS and TLS_FILES (the path of tests/support/generate_tls_files) must be set.
 """
 import itertools
 import json
@@ -12,13 +10,14 @@ import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from tests.console.socks_proxy import Proxy
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import free_ports, view_command
-from tests.support.programs import BARNABAS, need
+from tests.support.cluster import Broker, free_ports, view_command
+from tests.support.programs import BARNABAS, GENERATE_TLS_FILES
+from tests.support.software import KAFKA
 
-os.umask(0o077)  # The console warns about secret files that others can read.
-
+pytestmark = [pytest.mark.interop, pytest.mark.needs('java')]
 SECURITY = 'org.apache.kafka.common.security.'
 PLAIN = SECURITY + 'plain.PlainLoginModule required'
 SCRAM = SECURITY + 'scram.ScramLoginModule required'
@@ -27,10 +26,6 @@ SCRAM = SECURITY + 'scram.ScramLoginModule required'
 LISTENERS = {'PLAINTEXT': 'PLAINTEXT', 'CONTROLLER': 'PLAINTEXT', 'SCRAM': 'SASL_SSL', 'MUTUAL': 'SSL', 'OLD': 'SSL',
              'FAR': 'SASL_PLAINTEXT'}
 USERS = ['SCRAM-SHA-256=[name=admin,password=open-sesame]', 'SCRAM-SHA-512=[name=admin,password=open-sesame]']
-
-
-class SecureBroker(apache_kafka_fixture.ApacheBroker):
-    format_args = [word for user in USERS for word in ('--add-scram', user)]
 
 
 def settings_of(ports, files):
@@ -59,10 +54,12 @@ def settings_of(ports, files):
 class SecureConnection(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.broker = SecureBroker()
+        os.umask(0o077)  # The console warns about secret files that others can read.
+        cls.broker = Broker(software=KAFKA)
+        cls.broker.format_args = [word for user in USERS for word in ('--add-scram', user)]
         cls.files = os.path.join(cls.broker.root, 'tls')
         os.mkdir(cls.files)
-        subprocess.run([os.environ['TLS_FILES'], cls.files], check=True, capture_output=True)
+        subprocess.run([GENERATE_TLS_FILES, cls.files], check=True, capture_output=True)
         ports = dict(zip(LISTENERS, free_ports(len(LISTENERS))))
         cls.addresses, settings = settings_of(ports, cls.files)
         cls.broker.settings = ['%s=%s' % pair for pair in settings.items()]
@@ -204,8 +201,3 @@ class SecureConnection(unittest.TestCase):
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0, message)
         self.assertIn(b'leader 1', message)
         self.assertNotIn(b'sesam', message)
-
-
-if __name__ == '__main__':
-    need('java')
-    unittest.main()

@@ -1,6 +1,6 @@
 """Tests the console's users, ACLs, quotas, OAuth login and certificate warnings against a secured broker.
 
-With APACHE_KAFKA_JARS, the broker is Apache Kafka, and the equivalent Kafka commands are also run.
+In the variant `kafka`, the broker is Apache Kafka, and the equivalent Kafka commands are also run.
 """
 import base64
 import http.server
@@ -15,12 +15,18 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.support.apache_kafka_fixture import JARS, ApacheBroker, java
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, free_ports, wait_for
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.sasl_clients import AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, SigningKey, key_set
+from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import STATE, Terminal
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs('tmux')]
+SOFTWARE = THIS_BUILD
 
 
 def write(name, *lines):
@@ -44,7 +50,7 @@ def password_login(name, password='hush', mechanism='PLAIN'):
 def setUpModule():
     """Starts a broker at which `admin` is a super user. Every secret contains "hush"."""
     global broker, authority, identity, key
-    broker, authority, key = ApacheBroker() if JARS else Broker(), Authority(), SigningKey('one', 'RS256')
+    broker, authority, key = Broker(software=SOFTWARE), Authority(), SigningKey('one', 'RS256')
     identity = authority.issue()
     internal, controller = free_ports(2)
     keys = 'file:' + write('keys.json', key_set(key))
@@ -198,7 +204,7 @@ class Acls(Case):
             terminal.keys(tab)
             terminal.expect('^hidden by ACLs: .*%s$' % hidden)
 
-    @unittest.skipIf(JARS, 'Apache Kafka does not report clients')
+    @pytest.mark.not_in_variants('Apache Kafka does not report clients')
     def test_clients_and_keys_need_their_rights(self):
         run('topic create keyed 1 1')
         run('topic produce keyed --key private-key value')
@@ -242,7 +248,7 @@ class Quotas(Case):
         self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000))
 
 
-@unittest.skipIf(JARS, 'Kafka has no tenant policies')
+@pytest.mark.not_in_variants('Kafka has no tenant policies')
 class Policies(Case):
     def rules(self):
         return {rule['rule']: (rule['allowed'], rule['used']) for rule in data('policy list')}
@@ -342,7 +348,7 @@ class Logins(Case):
         server.available = False
         terminal.expect('(?s)^critical.*invalid_client', 60)
         server.available = True
-        if JARS:  # The console backs off for a long time after a failed login, so CI omits this part.
+        if SOFTWARE.is_kafka:  # The console backs off for a long time after a failed login, so CI omits this part.
             terminal.expect_gone('^critical', 120)
 
     def test_own_certificate_near_expiry(self):
@@ -350,7 +356,7 @@ class Logins(Case):
         self.assertIn('the certificate of this console expires in 9d: issued to laptop', run('cluster check', 'expiring', status=1))
         self.assertEqual([(c['broker'], c['subject']) for c in data('certificates', user='expiring')], [(1, 'broker'), (None, 'laptop')])
 
-    @unittest.skipIf(JARS, 'Kafka does not reload its keystore on SIGHUP')
+    @pytest.mark.not_in_variants('Kafka does not reload its keystore on SIGHUP')
     def test_broker_certificate_warning_ends_with_renewal(self):
         def install(days):
             os.replace(authority.issue(days=days).keystore, identity.keystore)
@@ -366,11 +372,11 @@ class Logins(Case):
         wait_for('the warning ends', lambda: terminal.keys('r') or 'expires in' not in terminal.screen())
 
 
-@unittest.skipUnless(JARS, 'requires the tools of Apache Kafka')
+@pytest.mark.only_in_variants('requires the tools of Apache Kafka')
 class KafkaCommands(Case):
     def test_equivalent_commands_have_the_planned_effect(self):
         tools = 'PASSWORD=hush; kafka-acls.sh() { %s "$@"; }; kafka-configs.sh() { %s "$@"; }; set -e; ' % (
-            shlex.join(java('org.apache.kafka.tools.AclCommand')), shlex.join(java('org.apache.kafka.tools.ConfigCommand')))
+            shlex.join(KAFKA.java('org.apache.kafka.tools.AclCommand')), shlex.join(KAFKA.java('org.apache.kafka.tools.ConfigCommand')))
         for line, afterwards, status in (("acl allow 'k im' producer topic:k* host=10.0.0.1", 'Nothing to do', 0),
                                          ("acl delete 'k im'", 'no ACL matches', 1),
                                          ('quota set user=kim client=* produce=1GB request=5', 'Nothing to do', 0),
@@ -380,6 +386,4 @@ class KafkaCommands(Case):
             self.assertIn(afterwards, run(line + ' --dry-run', status=status))
 
 
-if __name__ == '__main__':
-    need('tmux')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

@@ -6,9 +6,13 @@ import re
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support.cluster import Broker, free_ports
 from tests.support.programs import BARNABAS
 from tests.support.sasl_clients import PLAIN_MODULE
+
+pytestmark = pytest.mark.slow
 
 
 class Tokens(unittest.TestCase):
@@ -75,7 +79,3 @@ class Tokens(unittest.TestCase):
         files = [path.read_text(errors='replace') for path in self.state.rglob('*') if path.is_file()]
         self.assertIn(token_id, ''.join(files))
         self.assertNotIn(re.search('password="(.*?)"', login)[1], ''.join([self.output, self.broker.log(), *files]))
-
-
-if __name__ == '__main__':
-    unittest.main()

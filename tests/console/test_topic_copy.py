@@ -1,25 +1,28 @@
-"""Tests `topic copy` and producing from JSON. Set APACHE_KAFKA_JARS to use Apache Kafka."""
+"""Tests `topic copy` and producing from JSON."""
 import json
 import os
 import re
 import shlex
 import struct
 import time
-import unittest
+
+import pytest
 
 from tests.console.records_fixture import RecordsTest
-from tests.support import apache_kafka_fixture, kafka_client
+from tests.support import kafka_client
 from tests.support.cluster import Cluster, read, wait_for
-from tests.support.programs import need
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
-CLUSTER = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'protoc')]
+SOFTWARE = THIS_BUILD
 
 
 class Copy(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cls.servers = CLUSTER(3, 'transaction.state.log.num.partitions=1').start()
+        cls.servers = Cluster(3, 'transaction.state.log.num.partitions=1', software=SOFTWARE).start()
         cls.addClassCleanup(cls.servers.close)
 
     def destination(self, *args, suffix='.out', **options):
@@ -167,7 +170,7 @@ class Copy(RecordsTest):
         def attempt():
             for broker in self.servers.brokers:
                 with kafka_client.Conn(broker.address) as conn:
-                    conn.request(10, 1, kafka_client.text(self.topic) + b'\1')
+                    conn.find_coordinator(self.topic, 1)
                     data = conn.request(key, 0, kafka_client.text(self.topic) + body).data
                     if data[error_at:][:2] == b'\0\0':
                         return data
@@ -181,9 +184,8 @@ class Copy(RecordsTest):
             producer = self.call_coordinator(22, struct.pack('>i', 600000), -12)[-10:]  # InitProducerId aborts the previous transaction.
             self.call_coordinator(24, producer + struct.pack('>i', 1) + name + struct.pack('>ii', 1, 0), -2)
             batch = batch_of([value], transactional_producer=struct.unpack('>qh', producer))
-            body = name + struct.pack('>hii', -1, 30000, 1) + name + struct.pack('>iii', 1, 0, len(batch)) + batch
             with kafka_client.Conn(self.leader().address) as conn:
-                wait_for('the append', lambda: conn.request(0, 3, body).data[-22:-20] == b'\0\0')
+                wait_for('the append', lambda: conn.produce(self.topic, {0: batch}, TransactionalId=self.topic)[0][0] == 0)
             self.produce('plain')
         copy = self.start('copy', self.to)
         self.assertEqual(wait_for('the first record', lambda: self.read(self.to)), [b'plain'])
@@ -197,7 +199,7 @@ class Copy(RecordsTest):
         self.to = self.topic
         self.copy(status=1)
         self.assertIn('into itself', self.stderr)
-        other = CLUSTER(1).start()
+        other = Cluster(1, software=SOFTWARE).start()
         self.addCleanup(other.close)
         self.barnabas('-b', other.bootstrap, 'topic', 'create', self.topic)
         self.configure('read.only = true\n[other]\nbootstrap.servers = %s\nprotected = true' % other.bootstrap)
@@ -221,6 +223,4 @@ class Copy(RecordsTest):
         self.assertEqual(self.read(self.to), [b'timed out', b'timed out again'])
 
 
-if __name__ == '__main__':
-    need('kcat', 'protoc')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

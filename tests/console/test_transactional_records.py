@@ -1,24 +1,27 @@
-"""Tests how aborted and uncommitted records are shown. Needs confluent-kafka; APACHE_KAFKA_JARS selects Apache Kafka."""
+"""Tests how aborted and uncommitted records are shown."""
 import json
-import unittest
 
-from confluent_kafka import Producer
+import pytest
 
 from tests.console.records_fixture import RecordsTest
-from tests.support import apache_kafka_fixture
 from tests.support.cluster import Cluster, wait_for
+from tests.support.downloads import confluent_kafka
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
+
+pytestmark = pytest.mark.interop
+SOFTWARE = THIS_BUILD
 
 
 class Transactions(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cluster = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.servers = cluster(1, 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
-                              'transaction.state.log.num.partitions=1').start()
+        cls.servers = Cluster(1, 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
+                              'transaction.state.log.num.partitions=1', software=SOFTWARE).start()
         cls.addClassCleanup(cls.servers.close)
 
     def producer(self, name):
-        producer = Producer({'bootstrap.servers': self.servers.bootstrap, 'transactional.id': self.topic + name,
+        producer = confluent_kafka.Producer({'bootstrap.servers': self.servers.bootstrap, 'transactional.id': self.topic + name,
                              'transaction.timeout.ms': 600000, 'log_level': 0})
         producer.init_transactions(120)
         return producer
@@ -81,5 +84,4 @@ class Transactions(RecordsTest):
         self.assertEqual([r['transaction'] for r in self.consume('--from', '3')], ['aborted'] * 27)
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

@@ -1,33 +1,28 @@
-"""Open and hanging transactions, and rebalances. Needs confluent-kafka; APACHE_KAFKA_JARS selects Apache Kafka."""
+"""Open and hanging transactions, and rebalances."""
 import json
-import struct
 import threading
-import unittest
 
-from confluent_kafka import KafkaException, Producer
+import pytest
 
-from tests.console.incident_fixture import IncidentTest, sized
-from tests.support.apache_kafka_fixture import JARS, ApacheCluster
+from tests.console.incident_fixture import IncidentTest
 from tests.support.cluster import Cluster
-from tests.support.kafka_client import Conn, text
-from tests.support.programs import need
+from tests.support.downloads import confluent_kafka
+from tests.support.kafka_client import Conn
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
-CLUSTER = ApacheCluster if JARS else Cluster
-PRODUCE, CONSUMER_GROUP_HEARTBEAT = 0, 68
+pytestmark = [pytest.mark.interop, pytest.mark.needs('kcat', 'tmux')]
+SOFTWARE = THIS_BUILD
 # Without partition verification (KIP-890), a batch outside any transaction starts a hanging one.
 SETTINGS = ['transaction.partition.verification.enable=false', 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=3']
 ONE_REPLICA = ['offsets.topic.replication.factor=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1']
 AUTHORIZER = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'allow.everyone.if.no.acl.found=true']
 
 
-def compact(value):
-    return bytes([len(value) + 1]) + value.encode()
-
-
 class Transactions(IncidentTest):
     def producer(self, name):
-        producer = Producer({'bootstrap.servers': self.cluster.bootstrap, 'transactional.id': name, 'transaction.timeout.ms': 600000, 'log_level': 0})
+        producer = confluent_kafka.Producer({'bootstrap.servers': self.cluster.bootstrap, 'transactional.id': name, 'transaction.timeout.ms': 600000, 'log_level': 0})
         producer.init_transactions(120)
         return producer
 
@@ -40,14 +35,11 @@ class Transactions(IncidentTest):
         return producer
 
     def write_stray_batch(self, topic, producer_id, epoch):
-        body = (text('stray') + struct.pack('>hii', -1, 30000, 1) + text(topic) + struct.pack('>ii', 1, 0) +
-                sized(batch_of([b'stray'], transactional_producer=(producer_id, epoch))))
+        batch = batch_of([b'stray'], transactional_producer=(producer_id, epoch))
 
         def accepts(broker):
             with Conn(broker.address) as conn:
-                response = conn.request(PRODUCE, 3, body)
-            response.take('i'), response.text()
-            return response.take('iih')[2] == 0
+                return conn.produce(topic, {0: batch}, TransactionalId='stray')[0][0] == 0
         self.cluster.until('a stray batch', lambda: any(map(accepts, self.cluster.brokers)))
 
     def describe(self, name):
@@ -80,10 +72,10 @@ class Transactions(IncidentTest):
 
         self.assertIn('fences the producer instead', self.abort('payments-1', '--dry-run'))
         self.assertIn('Fenced the producer', self.abort('payments-1'))
-        self.assertRaises(KafkaException, producer.commit_transaction)
+        self.assertRaises(confluent_kafka.KafkaException, producer.commit_transaction)
         self.terminal.expect_gone('group reads-open is', 60)
         self.assertIn('no transaction is open', self.abort('payments-1', status=1))
-        if not JARS:
+        if not SOFTWARE.is_kafka:
             self.assertIn('User:ANONYMOUS at 127.0.0.1 fenced the producer of transactional id payments-1', self.broker_logs())
             self.assertNotIn('marker for producer', self.broker_logs())
 
@@ -110,9 +102,9 @@ class Transactions(IncidentTest):
             self.terminal.expect('Aborted: %s 1 abort marker' % outcome, 60)
             self.terminal.keys('Escape')
             self.terminal.expect_gone('Abort transaction')
-        self.assertRaises((KafkaException, SystemError), lambda: self.begin(idle, 'live').commit_transaction())
+        self.assertRaises((confluent_kafka.KafkaException, SystemError), lambda: self.begin(idle, 'live').commit_transaction())
         self.assertEqual(self.committed_values('stuck'), [b'later'])
-        if not JARS:
+        if not SOFTWARE.is_kafka:
             self.assertIn('User:ANONYMOUS at 127.0.0.1 wrote an abort marker for producer 900000 (epoch 0) in stuck-0', self.broker_logs())
 
     def busy_producer(self):
@@ -137,9 +129,8 @@ class Transactions(IncidentTest):
     def rebalance(self):
         def joins(broker, member):
             with Conn(broker.address) as conn:
-                body = b'\0' + compact('modern') + compact(member) + struct.pack('>ibbib', 0, 0, 0, 60000, 2) + compact('live') + b'\0\0\1\0'
-                _, _, error = conn.request(CONSUMER_GROUP_HEARTBEAT, 1, body).take('bih')
-            return error == 0
+                return conn.call('ConsumerGroupHeartbeat', 1, GroupId='modern', MemberId=member, RebalanceTimeoutMs=60000,
+                                 SubscribedTopicNames=['live'], TopicPartitions=[])['ErrorCode'] == 0
 
         def awaited_after_join(member):
             any(joins(broker, member) for broker in self.cluster.brokers)
@@ -151,7 +142,7 @@ class Transactions(IncidentTest):
         self.expect_on_screen([':group modern', 'Enter'], 'rebalance waits for tests@127.0.0.1 .*member silent', r'tests \(awaited\)')
 
     def test_transaction_hidden_by_an_acl_is_not_hanging(self):
-        self.start(CLUSTER(1, *SETTINGS, *ONE_REPLICA, *AUTHORIZER))
+        self.start(Cluster(1, *SETTINGS, *ONE_REPLICA, *AUTHORIZER, software=SOFTWARE))
         self.change('topic', 'create', 'open', '1', '1')
         self.begin(self.producer('payments-1'), 'open')
         self.write_stray_batch('open', 900000, 0)
@@ -162,7 +153,7 @@ class Transactions(IncidentTest):
         self.assertIn('Cannot abort', self.abort(alias, status=1))
 
     def test_transactions(self):
-        self.start(CLUSTER(3, *SETTINGS))
+        self.start(Cluster(3, *SETTINGS, software=SOFTWARE))
         for topic in 'marker', 'aborted', 'open', 'stuck', 'live':
             self.change('topic', 'create', topic, '1', '3')
         for case in self.open_transaction, self.hanging_transactions, self.busy_producer, self.rebalance:
@@ -171,6 +162,4 @@ class Transactions(IncidentTest):
                 case()
 
 
-if __name__ == '__main__':
-    need('kcat', 'tmux')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

@@ -12,10 +12,9 @@ import time
 import unittest
 
 from tests.support.cluster import view_command
-from tests.support.programs import BARNABAS, CONSOLE_DRIVER
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER, MOCK_CLUSTER
 from tests.support.tmux_driver import Terminal
 
-MOCK = os.environ['MOCK_CLUSTER']
 SMALL = {
     'brokers': [{'id': 1, 'rack': 'a'}, {'id': 2}, {'id': 3}],
     'topics': [{'name': 'orders', 'partitions': 3, 'min_insync': 2, 'rate': 20}, {'name': 'audit', 'error': 29}],
@@ -31,7 +30,7 @@ class Mock:
         self.file = tempfile.NamedTemporaryFile('w', suffix='.json')
         json.dump({**SMALL, **more}, self.file)
         self.file.flush()
-        self.process = subprocess.Popen([MOCK, self.file.name], stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([MOCK_CLUSTER, self.file.name], stdout=subprocess.PIPE, text=True)
         self.bootstrap = self.process.stdout.readline().strip()
 
     def counts(self):
@@ -574,13 +573,3 @@ class ConsoleOnAMock(unittest.TestCase):
             message, _ = command.communicate(timeout=120)
             self.assertRegex(message, 'its progress could not be read|Unknown outcome')
             self.assertNotEqual(command.returncode, 0)
-
-
-def load_tests(loader, suites, pattern):
-    """With SHARD=K/N in the environment, selects every Nth case, starting with the Kth."""
-    shard, count = map(int, os.environ.get('SHARD', '1/1').split('/'))
-    return unittest.TestSuite([case for suite in suites for case in suite][shard - 1::count])
-
-
-if __name__ == '__main__':
-    unittest.main(verbosity=2)

@@ -1,7 +1,4 @@
-"""Drives the console in tmux against three brokers: elections, reassignment, offset resets, lag and playback.
-
-Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
-"""
+"""Drives the console in tmux against three brokers: elections, reassignment, offset resets, lag and playback."""
 import json
 import os
 import re
@@ -13,11 +10,16 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import Cluster
-from tests.support.programs import BARNABAS, need
-from tests.support.tmux_driver import Terminal
+import pytest
 
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABAS
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import Terminal
+from tests.support.variants import Variant
+
+pytestmark = pytest.mark.needs('tmux', 'kcat')
+SOFTWARE = THIS_BUILD
 TOPIC = 'aa-orders'  # The name sorts first, so that this topic is the top row of every list on the screen.
 # Disable automatic leader rebalancing, and fence paused brokers quickly.
 SETTINGS = ['num.partitions=1', 'default.replication.factor=3', 'offsets.topic.replication.factor=3', 'min.insync.replicas=2',
@@ -46,8 +48,7 @@ class Writer:
 class ThreeBrokers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster
-        cls.servers = kind(3, *SETTINGS).start()
+        cls.servers = Cluster(3, *SETTINGS, software=SOFTWARE).start()
         cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
         cls.servers.wait_in_sync(TOPIC, 1)
 
@@ -489,6 +490,4 @@ class ThreeBrokers(unittest.TestCase):
             self.assertEqual(self.row()['leader_epoch'], epoch)
 
 
-if __name__ == '__main__':
-    need('tmux', 'kcat')
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -1,22 +1,27 @@
-"""The preview and the outcome of unclean elections. Set APACHE_KAFKA_JARS to run against Apache Kafka.
+"""The preview and the outcome of unclean elections.
 
 Source: KIP-966 prefers the most complete log, whereas Kafka's PartitionChangeBuilder elects the first live replica.
 PARTITIONS sets the size of the topic that is recovered in one go.
 """
-import os
 import re
 import unittest
 
+import pytest
+
 from tests.console import rack_fixture
 from tests.console.rack_fixture import BROKER, CONTROLLER
-from tests.support.programs import need
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
-PARTITIONS = int(os.environ.get('PARTITIONS', 6))
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
+SOFTWARE = THIS_BUILD
+PARTITIONS = 6
 
 
 class UncleanElection(unittest.TestCase):
     def test_most_complete_log_wins(self):
-        cluster = rack_fixture.start(self, [(CONTROLLER, None)] + [(BROKER, None)] * 3, 'min.insync.replicas=1', 'auto.leader.rebalance.enable=false')
+        cluster = rack_fixture.start(self, [(CONTROLLER, None)] + [(BROKER, None)] * 3, 'min.insync.replicas=1', 'auto.leader.rebalance.enable=false',
+                                     software=SOFTWARE)
 
         def run(command, status=0):
             return rack_fixture.run(cluster, *command.split(), status=status)
@@ -48,7 +53,7 @@ class UncleanElection(unittest.TestCase):
         loss = '0 records on live replicas, and any from offset 4937 on unavailable broker 4'
         preview = wait_for_preview('partition elect-unclean orders-0', 'orders-0  elect 3 ' + logs)
         self.assertIn('at risk    ' + loss, preview)
-        self.assertIn('lost permanently' if rack_fixture.IS_KAFKA else '.discarded', preview)
+        self.assertIn('lost permanently' if SOFTWARE.is_kafka else '.discarded', preview)
         self.assertIn('broker 4 has no live replica', run('partition elect-unclean orders-0 4', 1))
         self.assertIn('--confirm orders-0', run('partition elect-unclean orders-0', 1))
         self.assertRegex(run('partition elect-unclean orders-0 --confirm orders-0'), 'broker 3 leads orders-0.\n.*1 of 1 online; lost: ' + loss)
@@ -57,7 +62,7 @@ class UncleanElection(unittest.TestCase):
         self.assertIn('already has a leader', run('partition elect-unclean orders-0', 1))
 
         named = 'partition elect-unclean named-0 2 --confirm named-0'
-        if rack_fixture.IS_KAFKA:
+        if SOFTWARE.is_kafka:
             self.assertRegex(run(named), '(?s)elect 2, losing 4,800.*lost: at least 4,800 records')
         else:
             self.assertIn('the controller would elect broker 3', run(named, 1))
@@ -67,6 +72,5 @@ class UncleanElection(unittest.TestCase):
         wait_for_preview('partition elect-unclean', 'Nothing to do')
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)
+bulk = Variant('long', 'interop', PARTITIONS=2500)

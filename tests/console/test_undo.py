@@ -1,7 +1,6 @@
 """Tests `change undo` for every action in the command table, also after another operator's change.
 
-ACTIONS='partition lead,acl allow' selects rows. Set APACHE_KAFKA_JARS to run against Apache Kafka (see
-apache_kafka_fixture.py).
+ACTIONS='partition lead,acl allow' selects rows.
 """
 import glob
 import itertools
@@ -12,16 +11,19 @@ import shlex
 import subprocess
 import unittest
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Callable
 
-from tests.support.apache_kafka_fixture import JARS, ApacheCluster
-from tests.support.cluster import ANY_DISK_USAGE, Cluster, free_ports, wait_for
-from tests.support.programs import BARNABAS, need
-from tests.support.secure_cluster_fixture import format_node
-from tests.support.tmux_driver import STATE, Terminal
+import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support import resources
+from tests.support.cluster import ANY_DISK_USAGE, Broker, Cluster, free_ports, wait_for
+from tests.support.programs import BARNABAS, ROOT
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.tmux_driver import STATE, Terminal
+from tests.support.variants import Variant
+
+pytestmark = pytest.mark.needs('kcat', 'tmux')
+SOFTWARE = THIS_BUILD
 SETTINGS = ['auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=2',
             'transaction.state.log.num.partitions=1', 'transaction.state.log.replication.factor=2',
             'transaction.state.log.min.isr=1', 'group.initial.rebalance.delay.ms=0', 'super.users=User:ANONYMOUS',
@@ -32,16 +34,15 @@ cluster = None
 
 
 def start_cluster():
-    """Starts three nodes with topic t, unless they are running. Broker 1 has three log directories."""
+    """Starts three nodes with topic t. Broker 1 has three log directories."""
     global cluster
-    if cluster is None:
-        cluster = (ApacheCluster if JARS else Cluster)(3, ANY_DISK_USAGE, *SETTINGS)
-        cluster.broker(1).more_dirs = [directory(2), directory(3)]
-        cluster.start()
-        run('topic create t %d 2' % len(LAYOUT))
-        cluster.wait_in_sync('t', len(LAYOUT), replicas=2)
-        for number in range(len(LAYOUT)):
-            cluster.kcat('-P', '-t', 't', '-p', str(number), data=(b'x' * 9999 + b'\n') * 10)
+    cluster = Cluster(3, ANY_DISK_USAGE, *SETTINGS, software=SOFTWARE)
+    cluster.broker(1).more_dirs = [directory(2), directory(3)]
+    cluster.start()
+    run('topic create t %d 2' % len(LAYOUT))
+    cluster.wait_in_sync('t', len(LAYOUT), replicas=2)
+    for number in range(len(LAYOUT)):
+        cluster.kcat('-P', '-t', 't', '-p', str(number), data=(b'x' * 9999 + b'\n') * 10)
 
 
 def directory(number):
@@ -152,7 +153,7 @@ def commands(*lines):
 def open_transaction():
     producer = subprocess.Popen(['kcat', '-b', cluster.bootstrap, '-P', '-t', 't', '-X', 'transactional.id=payments',
                                  '-X', 'transaction.timeout.ms=600000'], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
-    unittest.addModuleCleanup(lambda: (producer.kill(), producer.communicate()))
+    resources.on_close(lambda: (producer.kill(), producer.communicate()))
     producer.stdin.write(b'x\n' * 50000)  # kcat reads its input in blocks.
     producer.stdin.flush()
     wait_for('an open transaction', lambda: 'Ongoing' in execute('transaction list --sample 0 --format json'))
@@ -176,7 +177,7 @@ def start_fourth_broker():
     settings = dict(setting.split('=', 1) for setting in cluster.broker(1).settings)
     port = free_ports(1)[0]
     settings.update({'node.id': 4, 'process.roles': 'broker', 'listeners': 'PLAINTEXT://127.0.0.1:%d' % port})
-    return cluster.broker_type(*['%s=%s' % pair for pair in settings.items()]).start()
+    return Broker(*['%s=%s' % pair for pair in settings.items()], software=SOFTWARE).start()
 
 
 def stop_fourth_broker():
@@ -202,13 +203,15 @@ def start_dynamic_quorum():
     if len(cluster.brokers) == 2:
         return
     cluster.close()
-    cluster = (ApacheCluster if JARS else Cluster)(2)
+    cluster = Cluster(2, software=SOFTWARE)
     for node, option in zip(cluster.brokers, ['--standalone', '--no-initial-controllers']):
         node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
         node.format_args = [option]
-        if not JARS:
-            format_node(node, option)
     cluster.start()
+
+
+def create_topic_without_undelete():
+    commands('topic create old 1 1' + ('' if SOFTWARE.is_kafka else ' deleted.topic.retention.ms=0'))()
 
 
 def add_voter(*_):
@@ -310,7 +313,7 @@ ACTIONS = {
     'topic create': Irreversible('new 1 1', 'may already hold records'),
     'topic add-partitions': Irreversible('small 2 --confirm small', 'partitions cannot be removed', commands('topic create small 1 1')),
     'topic delete': Irreversible('old --confirm old', 'cannot be restored',
-                                 commands('topic create old 1 1' + ('' if JARS else ' deleted.topic.retention.ms=0'))),
+                                 create_topic_without_undelete),
     **dict.fromkeys(['topic undelete', 'topic purge'], Elsewhere('tests/integration/test_undelete.py')),
     **dict.fromkeys(['policy set', 'policy delete'], Elsewhere('tests/console/test_security.py')),
     **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
@@ -347,6 +350,8 @@ class Table(unittest.TestCase):
                 self.assertRegex((ROOT / row.path).read_text(), "'change', 'undo'|'change undo ")
 
 
+@pytest.mark.long
+@pytest.mark.interop
 class Undo(unittest.TestCase):
     maxDiff = None
 
@@ -413,7 +418,7 @@ class History(unittest.TestCase):
         start_cluster()
         change = run('topic alter-config t segment.index.bytes=4096 segment.jitter.ms=5', 'ann')['id']
         run('topic alter-config t segment.jitter.ms=9')
-        terminal = Terminal('%s -b %s' % (os.path.abspath(BARNABAS), cluster.bootstrap), columns=120)
+        terminal = Terminal('%s -b %s' % (BARNABAS, cluster.bootstrap), columns=120)
         self.addCleanup(terminal.close)
         terminal.expect('^barnabas overview')
         for keys, expected in [([':change list', 'Enter'], r'Alter configs of topic t +done +yes +2 '),
@@ -431,6 +436,4 @@ class History(unittest.TestCase):
         self.assertIn('is not in the journal', run('change describe 1', 'ann', status=1)['message'])
 
 
-if __name__ == '__main__':
-    need('kcat', 'tmux')
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA, only=['Undo'])

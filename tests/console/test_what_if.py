@@ -1,23 +1,27 @@
 """Compares `cluster what-if` with reality: kills the nodes that it names, and then tries every partition, group and transactional id.
 
-ALL_VARIANTS=1 adds a reassignment, an unclean election, the loss of the quorum, and a run of the suggested moves.
+The long suite adds a reassignment, an unclean election, the loss of the quorum, and a run of the suggested moves.
 """
 import os
-import struct
 import subprocess
 import unittest
 
+import pytest
+
 from tests.console import rack_fixture
-from tests.console.rack_fixture import BROKER, COMBINED, FULL, IS_KAFKA, run
+from tests.console.rack_fixture import BROKER, COMBINED, run
 from tests.support.cluster import wait_for
-from tests.support.kafka_client import Conn, text
+from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
-from tests.support.workload_fixture import array, by_topic, read_by_topic
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
+pytestmark = pytest.mark.slow
+SOFTWARE = THIS_BUILD
 LAYOUT = [(COMBINED, 'a'), (COMBINED, 'b'), (COMBINED, 'c'), (BROKER, 'a'), (BROKER, 'b')]
 SETTINGS = ['min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.heartbeat.interval.ms=500',
-            'broker.session.timeout.ms=%d' % (9000 if IS_KAFKA else 4000), 'replica.fetch.max.bytes=4096',
+            'replica.fetch.max.bytes=4096',
             'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=2', 'replica.lag.time.max.ms=120000']
 # {topic: (min.insync.replicas, the replicas of each partition)}
 TOPICS = {'spread': (2, [[1, 2, 3], [5, 4, 3], [3, 5, 1]]), 'two-in-a': (2, [[1, 4, 2], [3, 4, 1]]), 'only-a': (1, [[1, 4], [4, 1]]),
@@ -31,7 +35,8 @@ ATTEMPT_S = 3
 
 class WhatIf(unittest.TestCase):
     def setUp(self):
-        self.cluster = rack_fixture.start(self, LAYOUT, *SETTINGS)
+        session_timeout = 'broker.session.timeout.ms=%d' % (9000 if SOFTWARE.is_kafka else 4000)
+        self.cluster = rack_fixture.start(self, LAYOUT, *SETTINGS, session_timeout, software=SOFTWARE)
         self.survivor = self.cluster.broker(3)
         for topic, (min_isr, assignments) in TOPICS.items():
             self.create_topic(topic, assignments, {'min.insync.replicas': str(min_isr)})
@@ -40,11 +45,11 @@ class WhatIf(unittest.TestCase):
         self.wait_until_all_works()
 
     def create_topic(self, name, assignments, configs, seconds=60):
-        replicas = [struct.pack('>i', n) + array([struct.pack('>i', broker) for broker in brokers]) for n, brokers in enumerate(assignments)]
-        topic = text(name) + struct.pack('>ih', -1, -1) + array(replicas) + array([text(key) + text(value) for key, value in configs.items()])
+        topic = dict(Name=name, NumPartitions=-1, ReplicationFactor=-1,
+                     Assignments=[dict(PartitionIndex=n, BrokerIds=brokers) for n, brokers in enumerate(assignments)],
+                     Configs=[dict(Name=key, Value=value) for key, value in configs.items()])
         with Conn(self.survivor.address, seconds) as conn:
-            response = conn.request(19, 4, array([topic]) + struct.pack('>i?', 60000, False))
-        self.assertEqual((response.take('ii'), response.text(), response.take('h'))[2], 0)
+            self.assertEqual(conn.call('CreateTopics', 4, Topics=[topic], TimeoutMs=60000)['Topics'][0]['ErrorCode'], 0)
 
     def partitions(self):
         """Returns {(topic, partition): (leader, ISR)}."""
@@ -74,8 +79,7 @@ class WhatIf(unittest.TestCase):
     def ask_coordinator(self, key, key_type, request):
         """Returns true if the coordinator of `key` is found, and `request` returns no error."""
         with Conn(self.survivor.address) as conn:
-            response = conn.request(10, 1, text(key) + bytes([key_type]))
-        error, _, node = response.take('ih')[1], response.text(), response.take('i')
+            error, node = conn.find_coordinator(key, key_type)
         if error or not self.is_running(node):
             return False
         with Conn(self.cluster.broker(node).address, ATTEMPT_S) as conn:
@@ -85,16 +89,11 @@ class WhatIf(unittest.TestCase):
                 return False
 
     def commits(self, group):
-        offset = {(GROUPS[group], 0): struct.pack('>q', 0) + text('')}
-        body = text(group) + struct.pack('>i', -1) + text('') + struct.pack('>q', -1) + by_topic(offset)
-
-        def commit(conn):
-            response = conn.request(8, 2, body)
-            return max(read_by_topic(response, lambda: response.take('h')).values())
-        return self.ask_coordinator(group, 0, commit)
+        return self.ask_coordinator(group, 0, lambda conn: conn.commit_offsets(group, GROUPS[group], {0: 0})[0])
 
     def initializes(self, name):
-        return self.ask_coordinator(name, 1, lambda conn: conn.request(22, 1, text(name) + struct.pack('>i', 60000)).take('ih')[1])
+        return self.ask_coordinator(
+            name, 1, lambda conn: conn.call('InitProducerId', 1, TransactionalId=name, TransactionTimeoutMs=60000)['ErrorCode'])
 
     def observe(self, before):
         return {'partitions': self.try_writes(before), 'groups': {group for group in GROUPS if not self.commits(group)},
@@ -161,7 +160,8 @@ class WhatIf(unittest.TestCase):
     def wait_until_leader(self, topic):
         wait_for(topic + ' has a leader', lambda: self.partitions().get((topic, 0), [-1])[0] > 0)
 
-    @unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_reassignments_and_then_the_quorum(self):
         run(self.cluster, 'cluster', 'throttle', '1KiB')
         self.start_endless_reassignment('moving', {})
@@ -174,10 +174,11 @@ class WhatIf(unittest.TestCase):
         report['complete'] = True  # The coordinators that are down cannot list their groups.
         self.assertIn('writes-time-out', self.fail_and_compare(report, result)['partitions'].values())
 
-    @unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
+    @pytest.mark.long
+    @pytest.mark.maintenance
     def test_the_moves_remove_the_risk(self):
         script = run(self.cluster, 'cluster', 'what-if', '--rack', 'a', '--commands', status=2)
-        path = os.path.dirname(os.path.abspath(BARNABAS)) + os.pathsep + os.environ['PATH']
+        path = os.path.dirname(BARNABAS) + os.pathsep + os.environ['PATH']
         done = subprocess.run(['bash', '-c', script], env=dict(self.cluster.environment, PATH=path), capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.wait_until_all_works()
@@ -186,5 +187,4 @@ class WhatIf(unittest.TestCase):
         self.fail_and_compare(report)
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

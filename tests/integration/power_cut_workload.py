@@ -13,7 +13,7 @@ from tests.support.record_batch_builder import batch_of
 from tests.support.retrying_client import (GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, fast_crc32c, one_topic,
                                            require_success)
 
-OFFSET_COMMIT, OFFSET_FETCH, DELETE_RECORDS, INIT_PRODUCER_ID = 8, 9, 21, 22
+OFFSET_COMMIT, OFFSET_FETCH, INIT_PRODUCER_ID = 8, 9, 22
 ADD_PARTITIONS_TO_TXN, ADD_OFFSETS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 TOPIC_ALREADY_EXISTS = 36
 FILLER = random.Random(0).randbytes(1 << 20)
@@ -93,12 +93,11 @@ class Producer(Worker):
         self.incarnation = 0
         self.reset_history()
         self.create_topic()
-        body = b'\xff\xff' + struct.pack('>i', 60000)
 
         def init_producer_id():
-            _, error, *producer = self.client.conn().request(INIT_PRODUCER_ID, 1, body).take('ihqh')
-            require_success(error)
-            return producer
+            response = self.client.conn().call('InitProducerId', 1, TransactionalId=None, TransactionTimeoutMs=60000)
+            require_success(response['ErrorCode'])
+            return [response['ProducerId'], response['ProducerEpoch']]
         self.producer = dict(idempotent_producer=self.client.retry(init_producer_id))
 
     def reset_history(self):
@@ -162,9 +161,8 @@ class WideProducer(Producer):
 
     def delete_records(self, partition, offset):
         def attempt():
-            body = one_topic(self.topic, [struct.pack('>iq', partition.index, offset)]) + struct.pack('>i', 30000)
-            response = self.client.conn(self.client.leader(self.topic, partition.index)).request(DELETE_RECORDS, 1, body)
-            require_success(*struct.unpack('>h', response.data[-2:]))
+            conn = self.client.conn(self.client.leader(self.topic, partition.index))
+            require_success(conn.delete_records(self.topic, partition.index, offset))
         partition.allow_deletion_below(offset)
         self.client.retry(attempt)
         self.counts['DeleteRecords'] += 1
@@ -354,5 +352,4 @@ class DivergingProducer(Producer):
         for partition in (partition for partition in self.partitions if not partition.pending):
             partition.prepare([b'k'] * 50, 400)
             batch, partition.pending = partition.pending[0], None
-            body = struct.pack('>hhi', -1, 1, 30000) + one_topic(self.topic, [struct.pack('>ii', partition.index, len(batch)) + batch])
-            self.client.conn(node_id).request(0, 3, body)
+            self.client.conn(node_id).produce(self.topic, {partition.index: batch}, Acks=1)

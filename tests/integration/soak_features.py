@@ -1,4 +1,4 @@
-"""The part of soak.py that uses the optional features, and checks their results.
+"""The part of test_soak.py that uses the optional features, and checks their results.
 
 Kafka's Java clients (SoakClients.java) log in with TLS, SCRAM and delegation tokens, under ACLs and a quota, and send
 telemetry. They run transactions, Kafka Streams, a KIP-848 group and a share group, and write a compacted and a tiered
@@ -24,9 +24,9 @@ from pathlib import Path
 from tests.support import secure_cluster_fixture as secure
 from tests.support.certificates import Authority
 from tests.support.cluster import LineCounter
+from tests.support.downloads import kafka_jars
 from tests.support.programs import BARNABAS
 
-JARS = os.environ.get('APACHE_KAFKA_JARS', '')
 PARTITIONS = 3
 SECURE_PORT, METRICS_PORT = 9094, 9404
 # A Java client may need several of its timeouts, of up to a minute each, to recover from a fault.
@@ -116,7 +116,7 @@ class Console:
 
 
 class Features:
-    """Starts the workloads on the cluster that configure() returned. `test` is the running test of soak.py."""
+    """Starts the workloads on the cluster that configure() returned. `test` is the running test of test_soak.py."""
 
     def __init__(self, test, cluster):
         self.test, self.cluster = test, cluster
@@ -131,7 +131,7 @@ class Features:
         self.java = test.run_client(
             ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
              '-Djdk.net.hosts.file=/dev/null',  # The namespace has no name server for reverse lookups.
-             '-cp', JARS + '/*', str(Path(__file__).with_name('SoakClients.java')), str(properties), str(self.stop_file)], 'java', signal.SIGKILL)
+             '-cp', kafka_jars() + '/*', str(Path(__file__).with_name('SoakClients.java')), str(properties), str(self.stop_file)], 'java', signal.SIGKILL)
         self.counters = {kind: LineCounter(self.java.path, kind.encode() + b' ')
                          for kind in ('committed', 'read counts', 'accepted', 'compacted', 'tiered')}
         self.wait_more('the start')

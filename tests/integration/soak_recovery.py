@@ -1,4 +1,4 @@
-"""The part of soak.py that uses self-healing, backups and undelete, and checks their results.
+"""The part of test_soak.py that uses self-healing, backups and undelete, and checks their results.
 
 - `rebuilt` has two replicas and is written all the time, so the controller rebuilds it during most faults.
 - `undeleted` is deleted before one fault, and undeleted before the next.
@@ -7,8 +7,8 @@
 import json
 import signal
 
-from tests.integration import test_network_faults as faults
 from tests.support import history_checker
+from tests.support.programs import HISTORY_PRODUCER
 
 PARTITIONS = 3
 BACKED_UP = ('ledger', 'compacted', 'tiered')
@@ -25,7 +25,7 @@ class Recovery:
             self.run('topic alter-config %s remote.backup.target.ms=60000' % topic)
         self.run('topic create rebuilt %d 2 retention.bytes=-1' % PARTITIONS)
         self.run('topic create undeleted %d 3' % PARTITIONS)
-        self.writer = self.test.run_client([faults.HISTORY_PRODUCER, self.test.servers.bootstrap, 'rebuilt', str(PARTITIONS), '10', 'd',
+        self.writer = self.test.run_client([HISTORY_PRODUCER, self.test.servers.bootstrap, 'rebuilt', str(PARTITIONS), '10', 'd',
                                             'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0'], 'd', signal.SIGTERM)
         self.held_records = None
         self.undeletes = 0

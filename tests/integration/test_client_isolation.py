@@ -8,14 +8,16 @@ import subprocess
 import unittest
 from struct import pack
 
+import pytest
+
 from tests.support import certificates, record_batch_builder
 from tests.support.cluster import Broker, Cluster, read, wait_for
 from tests.support.kafka_client import Conn, text
-from tests.support.programs import BARNABASD, need
-from tests.support.resources import close_all
+from tests.support.programs import BARNABASD
 from tests.support.sasl_clients import PLAIN_MODULE, SCRAM_MODULE, SaslConn, scram_final
-from tests.support.secure_cluster_fixture import AUTHORIZER, format_node
+from tests.support.secure_cluster_fixture import AUTHORIZER
 
+pytestmark = [pytest.mark.network_threads(2), pytest.mark.needs('openssl')]
 PREFIX = 'listener.name.plaintext.'
 # Every secret in this file ends with -secret.
 USERS = PLAIN_MODULE + ' username="admin" password="admin-secret" user_admin="admin-secret" user_guest="guest-secret";'
@@ -35,9 +37,6 @@ def fetch_body(topic, partitions, wait_ms=0, epoch=-1):
 
 
 class ClientIsolation(unittest.TestCase):
-    def setUp(self):
-        self.addCleanup(close_all)
-
     def log_in(self, broker, user, tls=None):
         conn = self.enterContext(SaslConn(broker.address, 'PLAIN', tls=tls))
         conn.authenticate(('\0%s\0%s-secret' % (user, user)).encode())
@@ -139,9 +138,8 @@ class ClientIsolation(unittest.TestCase):
         broker = Broker(*SECURED, 'listener.security.protocol.map=PLAINTEXT:SASL_SSL', 'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256', *ca.settings(),
                         'ssl.keystore.location=' + node.pkcs12(), 'ssl.keystore.password=store-secret', PREFIX + 'ssl.key.password=key-secret',
                         PREFIX + 'scram-sha-256.sasl.jaas.config=' + SCRAM_MODULE + ';')
-        format_node(broker, '--add-scram=SCRAM-SHA-256=[name=bob,password=scram-secret]')
-        arguments = broker.arguments() + ['--verbose']
-        broker.arguments = lambda: arguments
+        broker.format('--add-scram=SCRAM-SHA-256=[name=bob,password=scram-secret]')
+        broker.options = ['--verbose']
         admin, responses = self.log_in(broker.start(), 'admin', ca.context()), b''
         self.assertRaises(PermissionError, self.log_in, broker, 'stranger', ca.context())
         with SaslConn(broker.address, 'SCRAM-SHA-256', tls=ca.context()) as conn:
@@ -160,7 +158,7 @@ class ClientIsolation(unittest.TestCase):
         # An unauthorized client does not learn whether a file exists.
         self.assertEqual(self.log_in(broker, 'guest', ca.context()).set_broker_config('1', PREFIX + 'ssl.keystore.location', '/missing'), 31)
         self.assertEqual(broker.stop(), 0, broker.log())
-        checked = subprocess.run(arguments + ['--check-config'], capture_output=True, text=True, check=True)
+        checked = subprocess.run(broker.arguments() + ['--check-config'], capture_output=True, text=True, check=True)
         self.assertEqual(re.findall(r'\w+-secret', responses.decode('latin-1') + broker.log() + broker.out() + checked.stdout + checked.stderr), [])
         self.assertEqual(subprocess.run(['grep', '-rE', '(scram|wrong|typo|key)-secret', broker.data]).returncode, 1)
 
@@ -185,8 +183,3 @@ class ClientIsolation(unittest.TestCase):
             done = subprocess.run([BARNABASD, '--config', path, '--check-config'] + arguments, capture_output=True, text=True)
             self.assertIn(message, done.stderr)
             self.assertNotIn('-secret', done.stderr)
-
-
-if __name__ == '__main__':
-    need('openssl')
-    unittest.main()

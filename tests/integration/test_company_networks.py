@@ -10,12 +10,14 @@ import subprocess
 import unittest
 import unittest.mock
 
+import pytest
+
 from tests.support import certificates, record_batch_builder
 from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for, write_volume
 from tests.support.kafka_client import Conn, text
-from tests.support.programs import BARNABAS, BARNABASD, NAME_SERVER_STUB, need
-from tests.support.resources import close_all
+from tests.support.programs import BARNABAS, NAME_SERVER_STUB
 
+pytestmark = pytest.mark.needs('openssl')
 OAUTH_MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule'
 
 
@@ -33,7 +35,6 @@ def run(*command):
 
 class Fixture(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(close_all)
         self.broker = Broker()
         kept = {name: value for name, value in os.environ.items() if not re.search('(?i)_proxy$|JAVA.*_OPTIONS|^AWS_', name)}
         self.enterContext(unittest.mock.patch.dict(os.environ, dict(kept, XDG_STATE_HOME=self.broker.root), clear=True))
@@ -204,7 +205,7 @@ class KubernetesVolumes(Fixture):
                 return conn.sock.getpeercert(binary_form=True)
         update('info')
         os.environ.update(KAFKA_OPTS=f'-Djava.security.auth.login.config={volume}/jaas', XDG_CONFIG_HOME=volume)
-        broker.arguments = lambda: [BARNABASD, '--config', volume + '/server.properties']
+        broker.config_file = volume + '/server.properties'
         broker.start()
         renewed = update('debug')
         broker.process.send_signal(signal.SIGHUP)
@@ -213,8 +214,3 @@ class KubernetesVolumes(Fixture):
         done = run(BARNABAS, '--context', 'a', '--command-config', volume + '/client.properties', '--password-file', volume + '/password',
                    'cluster', 'apply', volume + '/topics.yaml', '--confirm', 'cluster')
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-
-
-if __name__ == '__main__':
-    need('openssl')
-    unittest.main()

@@ -3,11 +3,13 @@ import socket
 import time
 import unittest
 
+import pytest
+
 from tests.integration.test_fd_limit import BATCH_BYTES, produce
 from tests.support import kafka_client, record_batch_builder
 from tests.support.cluster import Broker
-from tests.support.programs import need
 
+pytestmark = [pytest.mark.network_threads(2), pytest.mark.needs('prlimit')]
 FILES = 64
 PARTITIONS = 10
 
@@ -15,8 +17,7 @@ PARTITIONS = 10
 class ConnectionLimit(unittest.TestCase):
     def setUp(self):
         self.broker = Broker('log.cleaner.enable=false')
-        args = self.broker.arguments
-        self.broker.arguments = lambda: ['prlimit', '--nofile=%d:%d' % (FILES, FILES)] + args()
+        self.broker.wrapper = ['prlimit', '--nofile=%d:%d' % (FILES, FILES)]
         self.broker.start()
 
     def tearDown(self):
@@ -40,8 +41,3 @@ class ConnectionLimit(unittest.TestCase):
             self.assertEqual(set(produce(conn, range(PARTITIONS), batch)), {0})
         self.assertNotIn('offline', self.broker.log())
         self.broker.stop()
-
-
-if __name__ == '__main__':
-    need('prlimit')
-    unittest.main()

@@ -1,17 +1,15 @@
 """Repeatedly kills the active controller while topics are created and deleted. Each new controller must accept
 CreateTopics, and all brokers must converge on the acknowledged topics.
-
-KILLS sets the number of kills (default 3).
 """
-import os
 import time
 import unittest
 
 from tests.integration.test_network_faults import TopicCreator
 from tests.support.cluster import Cluster
 from tests.support.kafka_client import Conn
+from tests.support.variants import Variant
 
-KILLS = int(os.environ.get('KILLS', '3'))
+KILLS = 3
 VISIBLE_S = 2
 
 
@@ -65,5 +63,4 @@ class ControllerKills(unittest.TestCase):
             self.assertLessEqual(max(seen), VISIBLE_S)
 
 
-if __name__ == '__main__':
-    unittest.main()
+long = Variant('long', 'restarts', KILLS=50)

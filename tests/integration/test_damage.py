@@ -10,13 +10,16 @@ import struct
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, read, wait_for
 from tests.support.damage_fixture import batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
-from tests.support.kafka_client import Conn, text
+from tests.support.kafka_client import Conn
 from tests.support.metrics_fixture import Endpoint
-from tests.support.programs import BARNABAS, CONSOLE_DRIVER, need
+from tests.support.programs import BARNABAS, CONSOLE_DRIVER
 from tests.support.record_batch_builder import batch_of
 
+pytestmark = pytest.mark.needs('kcat')
 CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE, INCONSISTENT_TOPIC_ID = 2, 1, 103
 SKIP_DAMAGE, DESCRIBE_STATISTICS = 20000, 20001
 POLICIES = {20014, 20015}
@@ -27,6 +30,10 @@ TOPIC = 'orders-with-a-long-name.' * 8
 PARTITION = TOPIC + '-0'
 BATCHES, PER_BATCH = 60, 10
 VALUES = [b'%0199d' % number for number in range(BATCHES * PER_BATCH)]
+
+
+def setUpModule():
+    use_a_real_disk()
 
 
 class DamageTest(unittest.TestCase):
@@ -70,10 +77,9 @@ class DamageTest(unittest.TestCase):
         return self.cluster.kcat('-C', '-t', TOPIC, '-p', '0', '-o', str(offset), '-e', '-q', '-X', 'check.crcs=true').split()
 
     def fetch_error(self, offset):
-        body = struct.pack('>iiiibi', -1, 0, 0, 1000, 0, 1) + text(TOPIC) + struct.pack('>iiqi', 1, 0, offset, 1000)
         with Conn(self.leader().address) as conn:
-            response = conn.request(1, 4, body)
-        return (response.take('ii'), response.text(), response.take('iih'))[2][2]
+            conn.send_fetch(TOPIC, 0, offset, 1000)
+            return conn.call_response('Fetch', 4)['Responses'][0]['Partitions'][0]['ErrorCode']
 
     def damage(self, broker, offset):
         """Flips a bit in the records of the batch that starts at `offset`."""
@@ -104,9 +110,8 @@ class DamageTest(unittest.TestCase):
 class OneReplica(DamageTest):
     def check_private_api(self):
         def advertised(software):
-            body = b'\0' + bytes([len(software) + 1]) + software + b'\x021\0'
-            response = conn.request(18, 3, body)
-            return {response.take('hhhb')[0] for _ in range(response.take('hB')[1] - 1)}
+            response = conn.call('ApiVersions', 3, ClientSoftwareName=software, ClientSoftwareVersion='1')
+            return {api['ApiKey'] for api in response['ApiKeys']}
 
         def skip_error(topic_id, first_offset, next_offset):
             name = bytes([len(TOPIC) + 1 & 127 | 128, len(TOPIC) + 1 >> 7]) + TOPIC.encode()
@@ -234,9 +239,3 @@ class ThreeReplicas(DamageTest):
         self.cluster.wait_in_sync(TOPIC, 1)
         self.read_from_each_broker(self.values[:100] + self.values[110:])
         self.assertEqual(len({contents_of(broker, PARTITION) for broker in self.cluster.brokers}), 1)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    use_a_real_disk()
-    unittest.main()

@@ -2,18 +2,20 @@
 
 STORE is `directory` (the default), or a kind of server in tests/support/s3_server.py.
 """
-import os
 import shlex
 import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.support import guide_steps
 from tests.support.backup_fixture import TARGET, TIERED, BackupCluster, Transaction
-from tests.support.programs import need
 from tests.support.s3_server import S3Server
+from tests.support.variants import Variant
 
-STORE = os.environ.get('STORE', 'directory')
+pytestmark = pytest.mark.needs('kcat')
+STORE = 'directory'
 TRANSACTIONAL = [('orders', 0), ('orders', 1), ('plain', 0), ('state', 0)]
 DIVERGING = [('unclean', 0), ('unclean-plain', 0)]
 PARTITIONS = TRANSACTIONAL + DIVERGING
@@ -128,6 +130,6 @@ class Disaster(unittest.TestCase):
             self.assertEqual(new.read(*key)[:-10], restored[key])
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+minio = Variant('long', 'disaster', STORE='minio')
+seaweedfs = Variant('long', 'disaster', STORE='seaweedfs')
+garage = Variant('long', 'disaster', STORE='garage')

@@ -3,41 +3,32 @@ duplicated, fetches must keep working, and writes must resume without a restart.
 
 The disk is a small tmpfs in a private mount namespace. It stays full for FULL_SECONDS (default 2).
 """
-import errno
 import os
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.support import kafka_client
 from tests.support.cluster import Broker, Cluster, LineCounter, read, wait_for
-from tests.support.programs import SEQUENCE_PRODUCER, need
+from tests.support.hosts import fill_file_system, need_namespaces
+from tests.support.programs import SEQUENCE_PRODUCER
+from tests.support.variants import Variant
 
+pytestmark = [pytest.mark.root, pytest.mark.needs('kcat', 'mount')]
 DISK_BYTES = 64 << 20
 PER_SECOND = 6000
 PARTITIONS = 4
-FULL_SECONDS = float(os.environ.get('FULL_SECONDS', 2))
-
-
-def in_namespace():
-    """Re-executes the script in a private mount namespace, or skips it if that is not permitted."""
-    if os.environ.get('DISK_FULL_INSIDE'):
-        return
-    unshare = ['unshare', '--mount', '--propagation', 'private'] + (['--map-root-user'] if os.geteuid() else [])
-    can = subprocess.run(unshare + ['mount', '-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', '/mnt'], capture_output=True, text=True)
-    if can.returncode != 0:
-        print('SKIPPED: needs the right to mount a tmpfs in a namespace of its own: ' + can.stderr.strip())
-        sys.exit(77)
-    os.environ['DISK_FULL_INSIDE'] = '1'
-    os.execvp('unshare', unshare + [sys.executable, '-B'] + sys.argv)
+FULL_SECONDS = 2
 
 
 class Disk:
     """Test mixin: a small file system with the broker's `data` directory and a `filler` file to use up space."""
 
     def mount(self, *args):
+        need_namespaces()
         self.disk = tempfile.mkdtemp(prefix='barnabas-disk.')
         self.addCleanup(os.rmdir, self.disk)
         subprocess.run(['mount'] + list(args) + [self.disk], check=True)
@@ -49,16 +40,7 @@ class Disk:
         self.mount('-t', 'tmpfs', '-o', 'size=%d' % DISK_BYTES, 'tmpfs')
 
     def fill(self, leave):
-        """Fills the disk except for `leave` bytes. Retries because the broker is writing concurrently."""
-        with open(self.filler, 'wb') as file:
-            for _ in range(100):
-                free = os.statvfs(self.disk)
-                try:
-                    os.posix_fallocate(file.fileno(), 0, free.f_bavail * free.f_frsize - leave)
-                    return
-                except OSError as error:
-                    self.assertEqual(error.errno, errno.ENOSPC)
-        self.fail('the disk could not be filled')
+        fill_file_system(self.filler, leave)
 
 
 class DiskFull(Disk, unittest.TestCase):
@@ -249,7 +231,4 @@ class FullDiskInCluster(Disk, unittest.TestCase):
         self.assertTrue(segments[0] == segments[1] and len(segments[0]) > 6 * len(lines))
 
 
-if __name__ == '__main__':
-    need('kcat', 'unshare', 'mount')
-    in_namespace()
-    unittest.main()
+long = Variant('long', 'full', FULL_SECONDS=60)

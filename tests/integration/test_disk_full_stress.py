@@ -1,6 +1,4 @@
-"""Runs random operations on a broker whose small disk is often full. Run it with `tests/long.sh full`, or:
-
-    RUN_SECONDS=60 SEED=7 disk_full_stress.py
+"""Runs random operations on a broker whose small disk is often full.
 
 The test produces, deletes and recreates topics, fills and frees the disk, and restarts the broker, with
 retention and compaction active. The topic `kept` must retain every acknowledged record, and no log or directory
@@ -15,13 +13,16 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.integration import test_disk_full as full
 from tests.support import kafka_client, record_batch_builder
 from tests.support.cluster import Broker
-from tests.support.programs import need
+from tests.support.variants import LONG_SEED
 
-SECONDS = float(os.environ.get('RUN_SECONDS', 60))
-SEED = int(os.environ.get('SEED', random.randrange(1 << 30)))
+pytestmark = [pytest.mark.long, pytest.mark.full, pytest.mark.root, pytest.mark.needs('kcat', 'mount', 'mkfs.ext4')]
+SECONDS = 600
+SEED = LONG_SEED
 RECOVERY_S = 25  # Time allowed for a request to succeed after disk space is freed.
 UNKNOWN_TOPIC = 3
 TOPIC_EXISTS = 36
@@ -145,9 +146,3 @@ class RandomOperations(full.Disk, unittest.TestCase):
         subprocess.run(['mkfs.ext4', '-q', image.name], check=True)
         self.mount('-o', 'loop', image.name)
         self.run_scenario()
-
-
-if __name__ == '__main__':
-    need('kcat', 'unshare', 'mount', 'mkfs.ext4')
-    full.in_namespace()
-    unittest.main()

@@ -12,12 +12,16 @@ import subprocess
 import threading
 import unittest
 
+import pytest
+
 from tests.support import history_checker
 from tests.support.cluster import Cluster, LineCounter, free_ports, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER, need
+from tests.support.programs import HISTORY_PRODUCER
+from tests.support.variants import Variant
 
-COUNT = int(os.environ.get('COUNT', '12000'))
+pytestmark = pytest.mark.needs('kcat')
+COUNT = 12000
 PER_SECOND = 1500
 PARTITIONS = 3
 DROP_INTERVAL = 5
@@ -173,6 +177,4 @@ class DroppedResponses(unittest.TestCase):
         self.assertGreater(dropped, 20)
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+long = Variant('long', 'restarts', COUNT=50000)

@@ -5,8 +5,15 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import Broker, read
-from tests.support.programs import SEQUENCE_PRODUCER, need
+from tests.support.programs import SEQUENCE_PRODUCER
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.threads, pytest.mark.network_threads(0), pytest.mark.needs('kcat')]
+KILLS = 10
+COUNT = 90000
 
 
 class RoundTrip(unittest.TestCase):
@@ -53,30 +60,25 @@ class RoundTrip(unittest.TestCase):
 
 
 class Kill9(unittest.TestCase):
-    KILLS = int(os.environ.get('KILLS', '10'))
-    COUNT = int(os.environ.get('COUNT', '90000'))
-
     def test_acknowledged_survives(self):
         rng = random.Random(7)
         broker = Broker('num.partitions=1').start()
         acked_path = os.path.join(broker.root, 'acked')
         with open(acked_path, 'w') as out:
-            producer = subprocess.Popen([SEQUENCE_PRODUCER, broker.address, 'n', str(self.COUNT), '15000'], stdout=out,
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, broker.address, 'n', str(COUNT), '15000'], stdout=out,
                                         stderr=subprocess.PIPE)
-        for _ in range(self.KILLS):
+        for _ in range(KILLS):
             time.sleep(0.2 + rng.random() * 0.5)
             broker.kill9()
             broker.start()
         _, stderr = producer.communicate(timeout=200)
         self.assertEqual(producer.returncode, 0, stderr.decode())
         acked = [int(line) for line in read(acked_path).split()]
-        self.assertEqual(len(acked), self.COUNT)
+        self.assertEqual(len(acked), COUNT)
         stored = [int(line) for line in broker.kcat('-C', '-t', 'n', '-e', '-q').split()]
-        self.assertEqual(stored, list(range(self.COUNT)), 'records must be stored once and in order')
+        self.assertEqual(stored, list(range(COUNT)), 'records must be stored once and in order')
         self.assertEqual(broker.stop(), 0)
         broker.close()
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+long = Variant('long', 'kills', only=['Kill9'], KILLS=50, COUNT=400000)

@@ -1,7 +1,7 @@
 """Kills brokers under an idempotent acks=all producer. Every acknowledged record must be stored once and in order,
 and every ISR must recover.
 
-ROUNDS sets the number of repetitions (default 1). Only one secured test runs by default; ALL_VARIANTS=1 runs all.
+ROUNDS sets the number of repetitions (default 1).
 """
 import os
 import signal
@@ -9,12 +9,15 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import Cluster, read
-from tests.support.programs import SEQUENCE_PRODUCER, need
+from tests.support.programs import SEQUENCE_PRODUCER
 from tests.support.secure_cluster_fixture import SecureCluster
 
-ROUNDS = int(os.environ.get('ROUNDS', '1'))
-PER_SECOND = int(os.environ.get('PER_SECOND', '2000'))
+pytestmark = [pytest.mark.network_threads(2), pytest.mark.needs('kcat', 'openssl')]
+ROUNDS = 1
+PER_SECOND = 2000
 PARTITIONS = 3
 
 
@@ -107,6 +110,7 @@ class Failover(unittest.TestCase):
         for broker in self.servers.brokers:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
 
+    @pytest.mark.threads
     def test_each_broker_in_turn(self):
         for _ in range(ROUNDS):
             for broker in self.servers.brokers:
@@ -135,7 +139,16 @@ class SecuredFailover(Failover):
             servers.command('acl', 'allow', 'app', role, 'topic:n')
         return servers
 
+    def test_each_broker_in_turn(self):
+        """Unlike the inherited test, this one does not run under ThreadSanitizer."""
+        super().test_each_broker_in_turn()
 
-if __name__ == '__main__':
-    need('kcat', 'openssl')
-    unittest.main(defaultTest=None if os.environ.get('ALL_VARIANTS') else ['Failover', 'SecuredFailover.test_each_broker_in_turn'])
+    @pytest.mark.long
+    @pytest.mark.restarts
+    def test_active_controller(self):
+        super().test_active_controller()
+
+    @pytest.mark.long
+    @pytest.mark.restarts
+    def test_all_at_once(self):
+        super().test_all_at_once()

@@ -8,10 +8,12 @@ import struct
 import time
 import unittest
 
+import pytest
+
 from tests.support import kafka_client, record_batch_builder
 from tests.support.cluster import Broker
-from tests.support.programs import need
 
+pytestmark = pytest.mark.needs('prlimit')
 FILES = 64
 PARTITIONS = 120
 BATCH_BYTES = 20000
@@ -65,8 +67,7 @@ class FileDescriptorLimit(unittest.TestCase):
         self.limits = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, self.limits[1]))
         self.broker = Broker('log.cleaner.enable=false')
-        args = self.broker.arguments
-        self.broker.arguments = lambda: ['prlimit', '--nofile=%d:%d' % (FILES, FILES)] + args()
+        self.broker.wrapper = ['prlimit', '--nofile=%d:%d' % (FILES, FILES)]
         self.broker.start()
         batch = record_batch_builder.batch(1, BATCH_BYTES)
         with kafka_client.Conn(self.broker.address) as conn:
@@ -121,8 +122,3 @@ class FileDescriptorLimit(unittest.TestCase):
         for message in 'Too many open files', 'corrupt', 'STORAGE':
             self.assertNotIn(message, self.broker.log())
         self.broker.stop()
-
-
-if __name__ == '__main__':
-    need('prlimit')
-    unittest.main()

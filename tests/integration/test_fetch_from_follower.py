@@ -56,7 +56,3 @@ class Racks(unittest.TestCase):
         self.assertEqual(set(self.fetched_from()[before + 1:]), {near.node_id})
         # The first fetch must go to the leader, whose response names the preferred read replica.
         self.assertEqual(self.fetched_from()[0], leader)
-
-
-if __name__ == '__main__':
-    unittest.main()

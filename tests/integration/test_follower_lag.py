@@ -1,14 +1,17 @@
 """Pauses a follower under an acks=all producer. The follower must leave the ISR because of lag, without being
 fenced, and rejoin after SIGCONT. tests/console/test_ui_with_real_cluster.py checks how the console displays this.
 """
-import os
 import signal
 import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import Cluster
-from tests.support.programs import SEQUENCE_PRODUCER, need
+from tests.support.programs import SEQUENCE_PRODUCER
+
+pytestmark = pytest.mark.needs('kcat')
 
 
 class Lag(unittest.TestCase):
@@ -58,8 +61,3 @@ class Lag(unittest.TestCase):
         self.servers.until('the lag is 0', lambda: self.replica()['lag'] == 0)
         ends = {r['broker']: r['end_offset'] for r in self.row()['replicas']}
         self.assertEqual(set(ends.values()), {self.row()['high_watermark']}, ends)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

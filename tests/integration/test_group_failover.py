@@ -1,7 +1,7 @@
 """Consumer group tests under load: member failure, coordinator failure and membership churn. A partition must
 never be assigned to two members, and committed offsets must never decrease. kcat commits every 5 s.
 
-KILLS sets the number of coordinator kills (default none). MEMBERS (default 5) and CHURN_SECONDS (default 15) set
+KILLS sets the number of coordinator kills (default none). MEMBERS (default 5) and CHURN_S (default 15) set
 the group size and the duration of the churn test.
 """
 import os
@@ -11,13 +11,17 @@ import subprocess
 import time
 import unittest
 
-from tests.support.cluster import Cluster, read
-from tests.support.programs import SEQUENCE_PRODUCER, need
+import pytest
 
-KILLS = int(os.environ.get('KILLS', '0'))
-MEMBERS = int(os.environ.get('MEMBERS', '5'))
+from tests.support.cluster import Cluster, read
+from tests.support.programs import SEQUENCE_PRODUCER
+from tests.support.variants import Variant
+
+pytestmark = [pytest.mark.network_threads(0), pytest.mark.needs('kcat')]
+KILLS = 0
+MEMBERS = 5
 SESSION_S = 6
-CHURN_S = int(os.environ.get('CHURN_SECONDS', '15'))
+CHURN_S = 15
 PARTITIONS = 6
 
 
@@ -172,7 +176,7 @@ class GroupFailover(unittest.TestCase):
         self.assertLessEqual(sum(ends.values()) - len(seen), killed, 'records were skipped')
         print('%d members joined, %d membership changes, group observed as Stable %d times' % (len(self.members), changes, generations), flush=True)
 
-    @unittest.skipUnless(KILLS, 'tests/long.sh restarts runs this test; test_replication.py kills one coordinator')
+    @pytest.mark.only_in_variants('test_replication.py kills one coordinator')
     def test_coordinators_broker_is_killed(self):
         for _ in range(KILLS):
             self.kill_coordinator()
@@ -195,6 +199,4 @@ class GroupFailover(unittest.TestCase):
         self.wait_beyond(self.committed(self.known_group()))
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+long = Variant('long', 'restarts', KILLS=20, MEMBERS=50, CHURN_S=600)

@@ -116,7 +116,3 @@ class Anomalies(unittest.TestCase):
     def test_explains(self):
         self.final.remove((0, 2, 'a:4'))
         self.assertEqual(history_checker.explain(self.verify()), 'unseen (1)\n    0@2: a:4')
-
-
-if __name__ == '__main__':
-    unittest.main()

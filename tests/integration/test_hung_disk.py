@@ -5,8 +5,9 @@ tests/bench/failover/faults.py measures the times.
 """
 import contextlib
 import signal
-import sys
 import time
+
+import pytest
 
 from tests.support import disk_image_fixture
 from tests.support.cluster import Cluster, wait_for
@@ -14,6 +15,7 @@ from tests.support.kafka_client import Conn
 from tests.support.light_traffic import Traffic
 from tests.support.metrics_fixture import Endpoint
 
+pytestmark = [pytest.mark.long, pytest.mark.full, pytest.mark.root]
 TOPIC, NODES = 'traffic', 3
 
 
@@ -28,7 +30,10 @@ def await_failover(observer, traffic):
     wait_for('writes resume', lambda: traffic.is_served_since(now), 10)
 
 
-def check(file_system, cleanup):
+@pytest.mark.parametrize('file_system', disk_image_fixture.MKFS)
+def test_hung_disk(file_system, cleanup):
+    if reason := disk_image_fixture.why_unavailable(file_system):
+        pytest.skip(reason)
     disk = cleanup.enter_context(disk_image_fixture.DiskImage(file_system))
     cluster = cleanup.enter_context(contextlib.closing(Cluster(NODES, 'min.insync.replicas=2')))
     victim, observer = cluster.brokers[:2]
@@ -58,19 +63,3 @@ def check(file_system, cleanup):
     assert victim.process.wait(30) == 1
     victim.start()
     wait_for('the node recovers its logs and rejoins', lambda: isr_sizes(observer) == {NODES})
-
-
-def main():
-    for file_system in disk_image_fixture.MKFS:
-        if reason := disk_image_fixture.why_unavailable(file_system):
-            print('SKIPPED: ' + reason)
-            return 77
-    for file_system in disk_image_fixture.MKFS:
-        with contextlib.ExitStack() as cleanup:
-            check(file_system, cleanup)
-        print(file_system + ': ok', flush=True)
-    return 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())

@@ -16,7 +16,6 @@ from tests.support import record_batch_builder
 from tests.support.cluster import Broker, wait_for
 from tests.support.kafka_client import Conn, text
 from tests.support.programs import BARNABASD
-from tests.support.resources import close_all
 
 INTACT, USAGE, INCOMPLETE_WRITE, REBUILDABLE, DAMAGED, FAILED = 0, 2, 4, 5, 6, 7
 TOPIC = 't' * 249
@@ -79,7 +78,6 @@ class Inspect(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         """Keeps the files of a running node, as a crash would leave them, and those after a clean shutdown."""
-        cls.addClassCleanup(close_all)
         broker = Broker('transaction.state.log.num.partitions=1', 'offsets.topic.num.partitions=1',
                         'replica.high.watermark.checkpoint.interval.ms=3600000')
         subprocess.run(broker.arguments() + ['format', '--add-scram', 'SCRAM-SHA-256=[name=alice,password=secret]'], check=True, capture_output=True)
@@ -289,7 +287,3 @@ class Inspect(unittest.TestCase):
             self.assertEqual(run(*args)[0], USAGE, args)
         out = self.dump(FAILED, 'absent.log', os.path.join(self.dir, 'meta.properties'), self.files('*.log')[0])
         self.assertIn('isvalid: true', out)
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -4,13 +4,15 @@ import shutil
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support import certificates
 from tests.support.certificates import PASSWORD
 from tests.support.cluster import Broker, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS, need
-from tests.support.resources import close_all
+from tests.support.programs import BARNABAS
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('keytool', 'openssl')]
 KEY_PASSWORD = 'key-secret'
 
 
@@ -38,9 +40,6 @@ class Jks(unittest.TestCase):
         # As in Kafka's documentation, the node's keystore also has an entry for the CA.
         cls.keystore = cls.import_key(shutil.copy(cls.truststore, folder + '/node.jks'), cls.ca.issue(key_type='rsa'), 'node', KEY_PASSWORD)
         cls.client_store = cls.import_key(folder + '/client.jks', cls.client, 'client', PASSWORD)
-
-    def tearDown(self):
-        close_all()
 
     def broker(self, *settings):
         return Broker('listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT', 'ssl.client.auth=required',
@@ -96,8 +95,3 @@ class Jks(unittest.TestCase):
             done = subprocess.run(self.broker(setting).arguments() + ['--check-config'], capture_output=True, text=True, timeout=60)
             self.assertIn(message, done.stderr)
             self.assertEqual(done.returncode, 2)
-
-
-if __name__ == '__main__':
-    need('keytool', 'openssl')
-    unittest.main()

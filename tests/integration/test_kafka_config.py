@@ -7,9 +7,12 @@ import subprocess
 import unittest
 import unittest.mock
 
-from tests.support.cluster import Broker, free_ports, read
-from tests.support.programs import BARNABASD, need
+import pytest
 
+from tests.support.cluster import Broker, free_ports, read
+from tests.support.programs import BARNABASD
+
+pytestmark = pytest.mark.needs('kcat')
 LOGIN = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.mechanism=PLAIN', '-Xsasl.username=app', '-Xsasl.password=hush']
 
 
@@ -140,8 +143,3 @@ class KafkaConfig(unittest.TestCase):
         lines = self.broker.run('--print-config', KAFKA_SSL_KEY_PASSWORD='hush', KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://:1').stdout
         self.assertIn('ssl.key.password=(hidden)  # $KAFKA_SSL_KEY_PASSWORD\n', lines)
         self.assertRegex(lines, r'advertised.listeners=PLAINTEXT://[^:]+:1 ')
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

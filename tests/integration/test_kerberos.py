@@ -7,11 +7,14 @@ import subprocess
 import tempfile
 import unittest
 
+import pytest
+
 from tests.support.cluster import Broker, Cluster, wait_for
 from tests.support.kdc_fixture import KERBEROS_MODULE, REALM, Kdc
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
 SERVICE = 'kafka/127.0.0.1'
 JAAS = 'listener.name.sasl_plaintext.gssapi.sasl.jaas.config='
 KCAT = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.kerberos.min.time.before.relogin=0', '-m', '60']
@@ -46,7 +49,7 @@ class OneBroker(unittest.TestCase):
         cls.broker.settings += ['listeners=SASL_PLAINTEXT://' + cls.broker.address, 'inter.broker.listener.name=SASL_PLAINTEXT',
                                 JAAS + kdc.jaas(SERVICE), 'sasl.kerberos.service.name=kafka', 'connection.failed.authentication.delay.ms=0',
                                 'listener.name.sasl_plaintext.sasl.kerberos.principal.to.local.rules=RULE:[2:$1-$2](Etl.*)/L,DEFAULT']
-        cls.broker.arguments = lambda: Broker.arguments(cls.broker) + ['--verbose']
+        cls.broker.options = ['--verbose']
         cls.broker.start()
 
     @classmethod
@@ -206,8 +209,3 @@ def accepts_handshake(address):
             return True
     except ConnectionRefusedError:
         return False
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

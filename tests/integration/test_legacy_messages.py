@@ -4,8 +4,11 @@ import unittest
 import zlib
 from pathlib import Path
 
+import pytest
+
 from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster
-from tests.support.programs import need
+
+pytestmark = pytest.mark.needs('kcat')
 
 
 def legacy_message(offset, magic, value):
@@ -53,8 +56,3 @@ class LegacyMessages(unittest.TestCase):
         cluster.command('topic', 'create', 'later', '1', '1')
         self.assertEqual(follower.stop(), 0)
         self.assertEqual(segment.read_bytes(), legacy_message(0, 1, b'first'))
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -7,17 +7,15 @@ import concurrent.futures
 import glob
 import os
 import shutil
-import struct
 import subprocess
 import time
 import unittest
 
 from tests.support import record_batch_builder
 from tests.support.cluster import Broker, Cluster, read, wait_for
-from tests.support.kafka_client import Conn, text
-from tests.support.programs import SEQUENCE_PRODUCER
+from tests.support.kafka_client import Conn
+from tests.support.programs import DISK_FAILURE_INJECTOR, SEQUENCE_PRODUCER
 
-BROKEN_DISK = os.environ.get('BROKEN_DISK_LIBRARY', 'build/debug/tests/integration/libdisk_failure_injector.so')
 NONE, UNKNOWN, STORAGE_ERROR = 0, -1, 56
 
 
@@ -27,10 +25,8 @@ class TwoDirs(Broker):
         self.dirs = [os.path.join(self.root, name) for name in 'ab']
         self.broken = os.path.join(self.root, 'broken')
         self.settings.append('log.dirs=' + ','.join(self.dirs))
-
-    def arguments(self):
-        asan = os.environ.get('ASAN_OPTIONS', '') + ':verify_asan_link_order=0'
-        return ['env', 'LD_PRELOAD=' + BROKEN_DISK, 'BROKEN_DISK=' + self.broken, 'ASAN_OPTIONS=' + asan] + super().arguments()
+        self.preload.append(DISK_FAILURE_INJECTOR)
+        self.environment['BROKEN_DISK'] = self.broken
 
     def break_dir(self, number):
         with open(self.broken + '.new', 'w') as file:
@@ -52,32 +48,14 @@ class TwoDirs(Broker):
     def log_dir_errors(self):
         """Returns the DescribeLogDirs error code of each log directory."""
         with Conn(self.address) as conn:
-            response = conn.request(35, 1, struct.pack('>i', -1))
-            response.take('i')
-
-            def one_dir():
-                error, path = response.take('h'), response.text()
-                response.array(lambda: (response.text(), response.array(lambda: response.take('iqq?'))))
-                return path, error
-            found = dict(response.array(one_dir))
+            found = {row['LogDir']: row['ErrorCode'] for row in conn.call('DescribeLogDirs', 1, Topics=None)['Results']}
         return [found[path] for path in self.dirs]
 
     def offline(self, topic):
         """Returns {partition: (leader, offline replicas)} from a Metadata response."""
         with Conn(self.address) as conn:
-            response = conn.request(3, 5, struct.pack('>i', 1) + text(topic) + struct.pack('>?', False))
-            response.take('i')
-            response.array(lambda: (response.take('i'), response.text(), response.take('i'), response.text()))
-            response.text(), response.take('i')
-            found = {}
-
-            def partition():
-                _, number, leader = response.take('hii')
-                response.array(lambda: response.take('i'))
-                response.array(lambda: response.take('i'))
-                found[number] = leader, response.array(lambda: response.take('i'))
-            response.array(lambda: (response.take('h'), response.text(), response.take('?'), response.array(partition)))
-        return found
+            response = conn.call('Metadata', 5, Topics=[dict(Name=topic)], AllowAutoTopicCreation=False)
+        return {row['PartitionIndex']: (row['LeaderId'], row['OfflineReplicas']) for row in response['Topics'][0]['Partitions']}
 
 
 class TwoDirCluster(Cluster):
@@ -245,8 +223,9 @@ class SingleBroker(unittest.TestCase):
 
 
 class HangingDirs(TwoDirs):
-    def arguments(self):
-        return ['env', 'BROKEN_DISK_HANGS=1'] + super().arguments()
+    def __init__(self, *settings):
+        super().__init__(*settings)
+        self.environment['BROKEN_DISK_HANGS'] = '1'
 
     def thread_count(self, name):
         return [read(path) for path in glob.glob('/proc/%d/task/*/comm' % self.process.pid)].count(name + '\n')
@@ -303,7 +282,3 @@ class HungDisk(unittest.TestCase):
             self.assertEqual(b.thread_count('bnb-bulk-1'), 1)
             self.assertEqual(conn.set_broker_config('', 'num.recovery.threads.per.data.dir', '2'), 0)
             wait('segment rolls start a second thread', lambda: produce_to_all() and b.thread_count('bnb-bulk-1') == 2, b.log)
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -79,7 +79,3 @@ class Logging(unittest.TestCase):
                 return False
         wait_for('the broker serves', creates_topic)
         self.assertEqual(broker.stop(), 0)
-
-
-if __name__ == '__main__':
-    unittest.main()

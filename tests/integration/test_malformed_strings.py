@@ -224,7 +224,3 @@ class Operator(Fixture):
         for group in 'c', 'c\0a', 'c\0b':
             self.assertEqual(self.commit(group, 0), 0)
         self.assertEqual(sorted(row['group'] for row in self.broker.console('groups')), ['c', 'c\0a', 'c\0b'])
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -2,17 +2,19 @@
 
 400 clients produce, 550 read recent records and commit offsets, and 50 replay from the store. They pause between requests,
 but twice a minute all send at once. Every batch that is read is compared with the one that was acknowledged at its offset.
-No connection may close. Further arguments are broker settings.
+No connection may close.
 """
 import collections
 import os
 import random
 import resource
 import struct
-import sys
+import tempfile
 import threading
 import time
 import traceback
+
+import pytest
 
 from tests.support.cgroup_fixture import TIERING, LimitedBroker
 from tests.support.cluster import wait_for
@@ -21,7 +23,8 @@ from tests.support.metrics_fixture import commit
 from tests.support.record_batch_builder import batch_of
 from tests.support.s3_server import S3Server
 
-RUN_SECONDS = int(os.environ.get('RUN_SECONDS', 600))
+pytestmark = [pytest.mark.long, pytest.mark.memory, pytest.mark.root]
+RUN_SECONDS = 600
 MIB, OFFSET_COMMIT = 1 << 20, 8
 COORDINATOR_NOT_AVAILABLE = 15  # The write took longer than offsets.commit.timeout.ms.
 TOPIC, PARTITIONS, BURST_SECONDS, PAUSE_SECONDS = 'events', 16, 30, 20
@@ -146,10 +149,11 @@ class Load:
         print('verified %d MiB; peak resident memory %.1f MiB' % (self.totals['verified'] // MIB, self.broker.peak_resident_mib()))
 
 
-def main():
+def test_load_within_the_limit():
+    tempfile.tempdir = '/var/tmp'  # /tmp is often in memory.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with S3Server() as s3:
-        broker = LimitedBroker(128 * MIB, *TIERING, *map('='.join, s3.settings().items()), *sys.argv[1:]).start()
+        broker = LimitedBroker(128 * MIB, *TIERING, *map('='.join, s3.settings().items())).start()
         load = Load(broker)
         try:
             for phase in load.run, load.verify:
@@ -160,7 +164,3 @@ def main():
             load.stopped.set()
             print("%s\nthe broker's exit status: %s" % (broker.log()[-4000:], broker.process.poll()))
             raise
-
-
-if __name__ == '__main__':
-    main()

@@ -1,4 +1,4 @@
-"""The memory plan of a real node: its output, its refusals, and uploads within a cgroup. See also memory_limit_load.py."""
+"""The memory plan of a real node: its output, its refusals, and uploads within a cgroup. See also test_memory_limit_load.py."""
 import collections
 import http.server
 import struct
@@ -6,12 +6,12 @@ import subprocess
 import threading
 import time
 import unittest
-from pathlib import Path
+
+import pytest
 
 from tests.support.cgroup_fixture import TIERING, LimitedBroker, NoCgroup
 from tests.support.cluster import Broker, wait_for
 from tests.support.kafka_client import Conn, text
-from tests.support.programs import BARNABASD
 from tests.support.record_batch_builder import batch, batch_of
 
 MIB = 1 << 20
@@ -112,9 +112,9 @@ class MemoryPlan(unittest.TestCase):
                 wait_for('an append', lambda: conn.produce('zeros', {0: small})[0][0] == 0)
                 self.assertEqual(conn.produce('zeros', {0: large})[0][0], error)
 
+    @pytest.mark.root
+    @pytest.mark.unsanitized
     def test_ten_topics_are_tiered_within_64_mib(self):
-        if any(name in Path(BARNABASD).read_bytes() for name in (b'__asan_init', b'__tsan_init')):
-            self.skipTest('a sanitizer needs more memory')
         store = self.enterContext(http.server.ThreadingHTTPServer(('127.0.0.1', 0), SlowStore))
         threading.Thread(target=store.serve_forever, daemon=True).start()
         self.addCleanup(store.shutdown)
@@ -134,7 +134,3 @@ class MemoryPlan(unittest.TestCase):
         wait_for('ten copies', lambda: broker.process.poll() is not None or
                  sum(key.endswith('.rsm-manifest') for key in list(SlowStore.sizes)) >= 10, 120)
         self.assertEqual(broker.stop(), 0)
-
-
-if __name__ == '__main__':
-    unittest.main()

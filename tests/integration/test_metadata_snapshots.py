@@ -5,7 +5,7 @@ import re
 import shutil
 import unittest
 
-from tests.integration.test_multi_node_cluster import create, metadata
+from tests.support.admin_requests import create, metadata
 from tests.support.cluster import Broker, Cluster
 
 SMALL = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
@@ -94,7 +94,3 @@ class Snapshots(unittest.TestCase):
             self.wait_known(broker)
         self.create_topics(1, brokers[1])
         self.wait_known(brokers[2])
-
-
-if __name__ == '__main__':
-    unittest.main()

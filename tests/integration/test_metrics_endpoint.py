@@ -5,11 +5,14 @@ import socket
 import struct
 import unittest
 
+import pytest
+
 from tests.support.cluster import Broker, Cluster, free_ports, wait_for
 from tests.support.kafka_client import Conn, text
 from tests.support.metrics_fixture import Endpoint, commit, find_coordinator, set_quota
 from tests.support.record_batch_builder import batch, batch_of
 
+pytestmark = pytest.mark.slow
 TRAFFIC = 'kafka_server_brokertopicmetrics_'
 
 
@@ -37,6 +40,7 @@ class MetricsEndpoint(unittest.TestCase):
         sock.sendall(request)
         return sock
 
+    @pytest.mark.threads
     def test_traffic(self):
         self.start('message.max.bytes=2000')
         self.create('t', 2)
@@ -197,7 +201,3 @@ class MetricsEndpoint(unittest.TestCase):
             broker = Broker(setting).start(wait=False)
             self.assertEqual(broker.process.wait(60), code)
             self.assertRegex(broker.log(), 'metrics.*' + message)
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -7,12 +7,14 @@ import socket
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, read, wait_for
 from tests.support.kafka_client import Conn
 from tests.support.metrics_fixture import Endpoint, commit, users_setting
-from tests.support.programs import need
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('curl')]
 FAILURES = 'kafka_server_socket_server_metrics_failed_authentication_total{listener="METRICS",networkProcessor="0"}'
 
 
@@ -122,8 +124,3 @@ class MetricsSecurity(unittest.TestCase):
             self.addCleanup(broker.close)
             self.assertEqual(broker.process.wait(60), 2)
             self.assertIn(message, broker.log())
-
-
-if __name__ == '__main__':
-    need('curl')
-    unittest.main()

@@ -1,47 +1,18 @@
 """Multi-node tests: forwarding to the active controller, node failures, dedicated roles and shutdown."""
-import json
 import os
 import signal
-import socket
-import struct
 import subprocess
 import time
 import unittest
 
+import pytest
+
+from tests.support.admin_requests import create, metadata
 from tests.support.cluster import Broker, Cluster, free_ports
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 
+pytestmark = pytest.mark.needs('kcat')
 NONE, REQUEST_TIMED_OUT, EXISTS = 0, 7, 36
-CREATE_TOPICS, CREATE_TOPICS_VERSION = 19, 4
-
-
-def text(value):
-    return struct.pack('>h', len(value)) + value.encode()
-
-
-def create(broker, name, replication_factor=1, partitions=1, timeout_ms=20000, configs=()):
-    """Sends CreateTopics to the given broker and returns the error code."""
-    body = struct.pack('>i', 1) + text(name) + struct.pack('>ihii', partitions, replication_factor, 0, len(configs))
-    body += b''.join(text(key) + text(value) for key, value in configs)
-    body += struct.pack('>i?', timeout_ms, False)
-    data = struct.pack('>hhi', CREATE_TOPICS, CREATE_TOPICS_VERSION, 7) + text('test_cluster') + body
-    host, port = broker.address.split(':')
-    with socket.create_connection((host, int(port)), timeout=60) as sock:
-        sock.sendall(struct.pack('>i', len(data)) + data)
-        response = sock.makefile('rb')
-        size = struct.unpack('>i', response.read(4))[0]
-        response = response.read(size)
-    correlation, _throttle, count, length = struct.unpack_from('>iiih', response)
-    assert (correlation, count) == (7, 1), response
-    assert response[14:14 + length] == name.encode(), response
-    return struct.unpack_from('>h', response, 14 + length)[0]
-
-
-def metadata(broker):
-    """Returns this broker's view of the cluster: (broker ids, {topic: replica lists})."""
-    listing = json.loads(broker.kcat('-L', '-J'))
-    topics = {t['topic']: [[r['id'] for r in p['replicas']] for p in t['partitions']] for t in listing['topics']}
-    return sorted(b['id'] for b in listing['brokers']), topics
 
 
 class Nodes(unittest.TestCase):
@@ -299,8 +270,3 @@ class DedicatedRoles(unittest.TestCase):
         for node in self.controllers + self.brokers:
             self.assertEqual(node.process.wait(60), 0, node.log()[-3000:])
         self.assertLess(time.monotonic() - started, 20)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -1,8 +1,8 @@
 """Injects network partitions, packet loss, delays, kills and pauses into three brokers under load. The ISRs must
 recover after each fault, client histories must pass history_checker.py, and replica logs must be identical.
 
-    ROUNDS=5 SEED=7 test_network_faults.py  five shuffled rounds of all faults, with Kafka's default timeouts
-    FAULTS='ring kill_all'                  only the named faults
+The variant `long` runs shuffled rounds of all faults, with Kafka's default timeouts. The environment variable
+FAULTS='ring kill_all' selects faults.
 """
 import glob
 import os
@@ -14,24 +14,29 @@ import threading
 import time
 import unittest
 
-from tests.support import history_checker, netns_cluster_fixture
-from tests.support.cluster import LineCounter, read
-from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER, need
+import pytest
 
+from tests.support import history_checker
+from tests.support.cluster import Cluster, LineCounter, read
+from tests.support.hosts import CLIENTS
+from tests.support.kafka_client import Conn
+from tests.support.programs import HISTORY_PRODUCER
+from tests.support.variants import LONG_SEED, Variant
+
+pytestmark = [pytest.mark.root, pytest.mark.needs('kcat')]
 # How many times to inject each fault. 0 selects a short run with only four faults.
-ROUNDS = int(os.environ.get('ROUNDS', '0'))
-SEED = int(os.environ.get('SEED', '1'))
+ROUNDS = 0
+SEED = 1
 PARTITIONS = 3
 PER_SECOND = 300
 # The short run lowers the timeouts so that brief faults trigger a failover.
 SHORT = ('broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=300', 'replica.lag.time.max.ms=1500',
          'controller.quorum.fetch.timeout.ms=600', 'controller.quorum.election.timeout.ms=300')
 # In a long run, a fault outlasts a controller election plus a broker session timeout (9 s).
-FAULT_S = 20 if ROUNDS else 2.5
+FAULT_S = 2.5
 # Time limits after a fault for ISR recovery and for producer progress. Producers get longer because TCP
 # retransmission backs off for about as long as the outage lasted. The short run shares the machine, so it checks no speed.
-IN_SYNC_S, HEAL_S = (15, 40) if ROUNDS else (60, 60)
+IN_SYNC_S, HEAL_S = 60, 60
 # A follower whose link has failed repeatedly stays out of the ISR for replica.lag.time.max.ms (broker/replica/peer_contact.c).
 UNSTABLE_LINK, UNSTABLE_LINK_S = 'The link has failed before', 30
 # Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
@@ -116,7 +121,7 @@ class TopicCreator(threading.Thread):
 
 class Namespaces(unittest.TestCase):
     def setUp(self):
-        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT))
+        self.servers = Cluster(3, 'min.insync.replicas=2', *(() if ROUNDS else SHORT), own_hosts=True)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         self.servers.start()
@@ -289,7 +294,7 @@ class Namespaces(unittest.TestCase):
 
     def isolate_clients(self):
         leader = self.leader()
-        self.network.isolate(leader.node_id, [netns_cluster_fixture.CLIENTS])
+        self.network.isolate(leader.node_id, [CLIENTS])
         return 'clients isolated from leader %d' % leader.node_id, self.network.heal
 
     # These faults leave a reachable majority, so producers must make progress during them.
@@ -390,7 +395,4 @@ class Namespaces(unittest.TestCase):
         self.compare_logs()
 
 
-if __name__ == '__main__':
-    need('kcat')
-    netns_cluster_fixture.enter()
-    unittest.main()
+long = Variant('long', 'namespaces', ROUNDS=int(os.environ.get('ROUNDS') or 5), SEED=LONG_SEED, FAULT_S=20, IN_SYNC_S=15, HEAL_S=40)

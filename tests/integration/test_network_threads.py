@@ -8,13 +8,14 @@ import threading
 import time
 import unittest
 
+import pytest
+
 from tests.support import certificates, record_batch_builder
 from tests.support.cluster import ALWAYS_OFFLOAD, Broker, read, wait_for
 from tests.support.kafka_client import Conn, Reader, text
 from tests.support.metrics_fixture import Endpoint
-from tests.support.programs import need
-from tests.support.resources import close_all
 
+pytestmark = [pytest.mark.threads, pytest.mark.needs('taskset', 'openssl')]
 METADATA = 3
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
 THRESHOLD, OFFLOADED = 'network.threads.min.load.percent', 'barnabas_network_thread_connections'
@@ -31,9 +32,6 @@ def next_response(conn):
 
 
 class NetworkThreads(unittest.TestCase):
-    def setUp(self):
-        self.addCleanup(close_all)
-
     def connect(self, broker, tls=None):
         """Returns a connection that may use a network thread, which is decided at the first request."""
         conn = Conn(broker.address, tls=tls)
@@ -60,8 +58,7 @@ class NetworkThreads(unittest.TestCase):
     def test_thread_count(self):
         broker = Broker()
         broker.settings = [ALWAYS_OFFLOAD]
-        arguments = ['taskset', '-c', str(min(os.sched_getaffinity(0)))] + broker.arguments()
-        broker.arguments = lambda: arguments
+        broker.wrapper = ['taskset', '-c', str(min(os.sched_getaffinity(0)))]
         admin = self.connect(broker.start())
         self.assertEqual(self.threads_after_connecting(broker), [])
         for key, count in (('num.network.threads', 0), ('num.network.threads', 2), ('listener.name.plaintext.num.network.threads', 4)):
@@ -169,8 +166,3 @@ class NetworkThreads(unittest.TestCase):
             self.assertEqual(conn.sock.recv(1), b'')
         broker.wait_log('the client sent only 100 of')
         self.assertEqual(broker.stop(), 0, broker.log())
-
-
-if __name__ == '__main__':
-    need('taskset', 'openssl')
-    unittest.main()

@@ -1,7 +1,4 @@
-"""Follows broker/docs/operations.md, with the settings and commands that it reads from that page.
-
-ALL_VARIANTS=1 adds less common cases.
-"""
+"""Follows broker/docs/operations.md, with the settings and commands that it reads from that page."""
 import os
 import re
 import shutil
@@ -10,24 +7,17 @@ import threading
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.integration.test_failover import PARTITIONS, Load
 from tests.support import guide_steps
-from tests.support.cluster import Broker, Cluster
-from tests.support.programs import BARNABASD, need
+from tests.support.cluster import Cluster
+from tests.support.programs import BARNABASD
 
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
 PAGE, CREATE, RECOVER = 'operations.md', 'A three-node cluster', 'Recovering from a lost quorum'
 METADATA = '__cluster_metadata-0'
 SHORT_TIMEOUTS = {'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '300', 'controller.quorum.fetch.timeout.ms': '1000'}
-variant = unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'needs ALL_VARIANTS=1')
-
-
-class Host(Broker):
-    def arguments(self):
-        return [BARNABASD, '--config', self.root + '/broker.ini']
-
-
-class Hosts(Cluster):
-    broker_type = Host
 
 
 def files_of(directory):
@@ -36,9 +26,11 @@ def files_of(directory):
 
 class Guide(unittest.TestCase):
     def setUp(self):
-        self.cluster = Hosts(4)
+        self.cluster = Cluster(4)
         self.addCleanup(self.cluster.close)
         self.nodes = self.cluster.brokers
+        for node in self.nodes:
+            node.config_file = node.root + '/broker.ini'
         self.cluster.bootstrap = self.nodes[0].address
         self.cluster_id = '5L6g3nShT-eMCtK--X86sw'
 
@@ -206,7 +198,8 @@ class Guide(unittest.TestCase):
         self.step(RECOVER, 5, first)
         self.restart_and_verify({'early': 4, 'late': 3})
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.manual
     def test_replacing_one_of_two_disks(self):
         self.create_cluster()
         node = self.nodes[1]
@@ -224,7 +217,8 @@ class Guide(unittest.TestCase):
             self.step('Replacing a disk', 4, node)
             self.wait_for_voters()
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.manual
     def test_recovery_with_another_surviving_voter(self):
         self.create_replicated_topic()
         self.lose_nodes(self.nodes[2:3])
@@ -232,7 +226,8 @@ class Guide(unittest.TestCase):
         self.step(RECOVER, 5, self.nodes[0], {'2,3': '3'})
         self.restart_and_verify({'orders': 4})
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.manual
     def test_recovery_with_only_an_out_of_sync_replica(self):
         first, second, third, broker = self.nodes
         self.create_replicated_topic()
@@ -250,15 +245,11 @@ class Guide(unittest.TestCase):
         self.cluster.wait_in_sync('orders', 1, 3)
         self.assertEqual(self.cluster.kcat('-C', '-t', 'orders', '-e', '-q'), b'before\n')
 
-    @variant
+    @pytest.mark.long
+    @pytest.mark.manual
     def test_recovery_without_any_controller(self):
         self.create_replicated_topic()
         self.lose_nodes(self.nodes[:3])
         self.step(CREATE, 3, self.nodes[0], start=False)
         self.step(RECOVER, 5, self.nodes[0], {'2,3': '1,2,3'})
         self.restart_and_verify({'orders': 4})
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -1,17 +1,17 @@
-#!/usr/bin/env python3
 """Checks that an overloaded host is not mistaken for a failed one.
 
 Three nodes with default timeouts serve traffic beside processes that use all of the CPU and keep the disk busy. The test fails if
 a broker is fenced or found unresponsive, or if the leader of a partition or of the metadata quorum changes.
 """
-import argparse
 import contextlib
 import itertools
 import multiprocessing
 import os
 import re
-import sys
+import tempfile
 import time
+
+import pytest
 
 from tests.support.cluster import Cluster, wait_for
 from tests.support.kafka_client import Conn
@@ -19,6 +19,10 @@ from tests.support.light_traffic import Traffic
 from tests.support.metrics_fixture import Endpoint
 from tests.support.record_batch_builder import batch
 
+pytestmark = [pytest.mark.long, pytest.mark.overload]
+MINUTES = float(os.environ.get('LOAD_MINUTES') or 30)
+CPUS = os.environ.get('LOAD_CPUS')  # Such as 0,1. The nodes and all load then run on these CPUs only.
+HOGS = 20  # Processes that only use the CPU.
 NODES = 3
 PARTITIONS = 6
 FAILOVER_LINE = re.compile(r'.*(?:fenced broker|broker\.unresponsive\.timeout\.ms|resigns as leader|is a candidate).*')
@@ -56,8 +60,8 @@ def start_process(cleanup, function, *args):
     return process
 
 
-def start_load(cleanup, cluster, leaders, options):
-    processes = [start_process(cleanup, use_cpu) for _ in range(options.hogs)]
+def start_load(cleanup, cluster, leaders):
+    processes = [start_process(cleanup, use_cpu) for _ in range(HOGS)]
     for broker in cluster.brokers:
         led = [partition for (topic, partition), leader in leaders.items() if topic == 'bulk' and leader == broker.node_id]
         processes.append(start_process(cleanup, use_disk, os.path.join(broker.root, 'busy')))
@@ -84,7 +88,11 @@ def watch(cluster, conn, leaders, seconds):
             return failures
 
 
-def run(cleanup, options):
+def test_overload_causes_no_failover(cleanup):
+    tempfile.tempdir = os.environ.get('TMPDIR', '/var/tmp')  # /tmp is often in memory, where a disk cannot be busy.
+    if CPUS:
+        cleanup.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
+        os.sched_setaffinity(0, map(int, CPUS.split(',')))
     cluster = cleanup.enter_context(contextlib.closing(Cluster(
         NODES, 'min.insync.replicas=2', 'log.retention.check.interval.ms=10000', 'log.segment.delete.delay.ms=1000')))
     endpoints = [Endpoint() for _ in cluster.brokers]
@@ -95,10 +103,10 @@ def run(cleanup, options):
         assert conn.create_topic(topic, PARTITIONS, NODES, [('segment.bytes', str(16 << 20)), ('retention.bytes', str(32 << 20))]) == 0
     wait_for('the topics have leaders', lambda: len(conn.leaders('light', 'bulk')) == 2 * PARTITIONS)
     leaders = conn.leaders('light', 'bulk')
-    load = start_load(cleanup, cluster, leaders, options)
+    load = start_load(cleanup, cluster, leaders)
     traffic = cleanup.enter_context(contextlib.closing(Traffic(cluster, 'light', PARTITIONS)))
     start = time.monotonic()
-    failures = watch(cluster, conn, leaders, options.minutes * 60)
+    failures = watch(cluster, conn, leaders, MINUTES * 60)
     end = time.monotonic()
     if not all(process.is_alive() for process in load) or not traffic.is_served_since(max(start, end - 60)):
         failures.append('a part of the load or of the traffic stopped early')
@@ -106,23 +114,4 @@ def run(cleanup, options):
     print('%.1f minutes at a load average of %.0f: the longest gap between two pings of a broker was %.2f s, and between two of %d '
           'acknowledgements %.2f s' % ((end - start) / 60, os.getloadavg()[0], gap, sum(map(len, traffic.acknowledged)),
                                        traffic.longest_gap(start, end)))
-    if failures:
-        print('\n'.join([cluster.logs()] + ['FAILED: ' + failure for failure in failures]))
-    return int(bool(failures))
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--minutes', type=float, default=30, help='default: %(default)s')
-    parser.add_argument('--hogs', type=int, default=20, help='processes that only use the CPU (default: %(default)s)')
-    parser.add_argument('--cpus', type=lambda text: {int(cpu) for cpu in text.split(',')}, metavar='N,...',
-                        help='run the nodes and all load on these CPUs only')
-    options = parser.parse_args()
-    if options.cpus:
-        os.sched_setaffinity(0, options.cpus)
-    with contextlib.ExitStack() as cleanup:
-        return run(cleanup, options)
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+    assert not failures

@@ -11,6 +11,10 @@ from tests.support.record_batch_builder import batch
 RECORDS = batch(40, 1000)  # This is too large for the batch cache.
 
 
+def setUpModule():
+    use_a_real_disk()
+
+
 class RunningBrokers(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3, 'log.scrubber.io.max.bytes.per.second=0', *KAFKA_TIMEOUTS)
@@ -52,8 +56,3 @@ class RunningBrokers(unittest.TestCase):
         self.assertEqual(self.conn.set_broker_config('', 'log.scrubber.backoff.ms', '0'), 0)
         self.assertEqual(self.conn.set_broker_config('', 'log.scrubber.io.max.bytes.per.second', '10000000'), 0)
         wait_for('the repairs', lambda: all(contents_of(broker, 't-0') == original for broker in self.cluster.brokers))
-
-
-if __name__ == '__main__':
-    use_a_real_disk()
-    unittest.main()

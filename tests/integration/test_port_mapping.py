@@ -9,7 +9,6 @@ import re
 import unittest
 
 from tests.support.cluster import Broker, Cluster, free_ports, wait_for
-from tests.support.resources import close_all
 
 SESSION = 'broker.session.timeout.ms=3600000'
 
@@ -31,9 +30,6 @@ def active_of(controllers):
 
 
 class PortMapping(unittest.TestCase):
-    def tearDown(self):
-        close_all()
-
     def test_dedicated_controllers(self):
         ports = free_ports(12)
         common = [SESSION, 'controller.listener.names=CONTROLLER',
@@ -70,7 +66,3 @@ class PortMapping(unittest.TestCase):
         active = active_of(servers.brokers)
         active.kill9()
         self.assertEqual(wait_for('a broker is fenced', lambda: fenced_by(servers.brokers)), [active.node_id])
-
-
-if __name__ == '__main__':
-    unittest.main()

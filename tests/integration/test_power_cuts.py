@@ -5,13 +5,13 @@ mounts the image again. The clients of power_cut_workload.py write until then, a
 
   CUTS           rounds on one node, each with one or more power cuts (default: one round of each short scenario)
   CLUSTER_CUTS   rounds on three nodes (default: none)
-  FILE_SYSTEMS   default: "ext4 xfs"
   SEED           chooses the scenarios and the writes, but not their timing
 
 After a failure, the brokers' logs and images are kept in a directory that the error names.
 """
 import collections
 import contextlib
+import functools
 import glob
 import os
 import random
@@ -26,16 +26,19 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from tests.integration import power_cut_workload as workload
-from tests.support import disk_image_fixture
+from tests.support import disk_image_fixture, resources
 from tests.support.cluster import Broker, Cluster, wait_for
 from tests.support.metrics_fixture import Endpoint
-from tests.support.programs import need
 from tests.support.retrying_client import Client, Stopped, split_batches
+from tests.support.variants import LONG_SEED, Variant
 
-CUTS, CLUSTER_CUTS = (int(os.environ.get(name, 0)) for name in ('CUTS', 'CLUSTER_CUTS'))
-FILE_SYSTEMS = os.environ.get('FILE_SYSTEMS', 'ext4 xfs').split()
-SEED = int(os.environ.get('SEED', 1))
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.needs('prlimit')]
+CUTS = CLUSTER_CUTS = 0
+FILE_SYSTEMS = ['ext4', 'xfs']
+SEED = 1
 JOURNAL = '.barnabas-journal'
 OPEN_FILES = 192  # The file cache gets half, which is less than the partitions of WideProducer.
 SETTINGS = ('auto.create.topics.enable=false', 'log.retention.check.interval.ms=100',
@@ -53,6 +56,15 @@ DAMAGE_REPORT = re.compile(r'.*\b(damaged|corrupt|did not replay).*')
 REPLAY_REPORT = re.compile(r'restored \d+ bytes .* from the write-ahead journal')
 
 
+def setUpModule():
+    for reason in filter(None, map(disk_image_fixture.why_unavailable, FILE_SYSTEMS)):
+        pytest.skip(reason)
+    if 'TMPDIR' not in os.environ and os.path.isdir('/dev/shm') and shutil.disk_usage('/dev/shm').free > 2 << 30:
+        tempfile.tempdir = '/dev/shm'  # The images need not be durable, and a fast disk allows more writes per round.
+    resources.on_close(functools.partial(sys.setswitchinterval, sys.getswitchinterval()))
+    sys.setswitchinterval(0.0005)  # Otherwise a client that builds a large request delays the others by 5 ms.
+
+
 class Node(Broker):
     def __init__(self, *settings):
         self.metrics, self.rng = Endpoint(), random.Random('%d %s' % (SEED, settings[0]))
@@ -61,9 +73,6 @@ class Node(Broker):
     def arguments(self):
         varying = [word for key, values in VARYING_SETTINGS.items() for word in ('--set', '%s=%d' % (key, self.rng.choice(values)))]
         return ['prlimit', '--nofile=%d' % OPEN_FILES, *super().arguments(), *varying]
-
-    def is_running(self):
-        return self.process is not None and self.process.poll() is None
 
     def cut_power(self):
         """The signal comes first, because no acknowledgement may rest on a sync that overlaps the shutdown. The shutdown does
@@ -362,7 +371,7 @@ class PowerCuts(unittest.TestCase):
                       'journal wraps', 'replays')
         self.run_rounds(FILE_SYSTEMS, 1, shuffled_rounds(short + more, CUTS) or short, mechanisms if CUTS >= 50 else ())
 
-    @unittest.skipUnless(CLUSTER_CUTS, 'tests/long.sh power-cuts runs this test')
+    @pytest.mark.only_in_variants('needs CLUSTER_CUTS')
     def test_three_nodes(self):
         scenarios = [Experiment.cut_after_truncation, Experiment.cut_after_truncation, Experiment.cut_after_leader_changes, Experiment.cut_under_load,
                      Experiment.cut_during_recovery, Experiment.kill_then_cut_under_load]
@@ -381,13 +390,4 @@ class PowerCuts(unittest.TestCase):
                     experiment.run([Experiment.cut_after_one_write] * 20)
 
 
-if __name__ == '__main__':
-    need('prlimit')
-    for reason in filter(None, map(disk_image_fixture.why_unavailable, FILE_SYSTEMS)):
-        print('SKIPPED: ' + reason)
-        sys.exit(77)
-    if 'TMPDIR' not in os.environ and os.path.isdir('/dev/shm') and shutil.disk_usage('/dev/shm').free > 2 << 30:
-        tempfile.tempdir = '/dev/shm'  # The images need not be durable, and a fast disk allows more writes per round.
-    sys.setswitchinterval(0.0005)  # Otherwise a client that builds a large request delays the others by 5 ms.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # Removes the images.
-    unittest.main()
+long = Variant('long', 'power_cuts', CUTS=100, CLUSTER_CUTS=30, SEED=LONG_SEED)

@@ -13,6 +13,8 @@ import unittest
 import urllib.parse
 import urllib.request
 
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for
 from tests.support.kafka_client import Conn
@@ -20,6 +22,7 @@ from tests.support.metrics_fixture import Endpoint, commit, set_quota, users_set
 from tests.support.programs import BARNABAS, need
 from tests.support.record_batch_builder import batch
 
+pytestmark = pytest.mark.slow
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 ALERTS, ALIASES, DASHBOARD = (ROOT + '/conf/monitoring/' + name for name in ('alerts.yml', 'aliases.yml', 'dashboard.json'))
 ALERT_NAMES = re.findall(r'alert: Barnabas(\w+)', read(ALERTS))
@@ -69,7 +72,7 @@ REDUCED_FAULTS = {
 }
 
 
-def provide_prometheus():
+def setUpModule():
     """Unpacks Debian 12's package into a cache if necessary. Installing it would start a service."""
     cache = os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'barnabas-prometheus')
     os.environ['PATH'] += os.pathsep + cache + '/usr/bin'
@@ -77,7 +80,7 @@ def provide_prometheus():
         need('apt-get')
         with tempfile.TemporaryDirectory() as folder:
             if subprocess.run(['apt-get', '-qq', 'download', 'prometheus'], cwd=folder).returncode != 0:
-                raise SystemExit('cannot download Prometheus: run apt-get update, or put prometheus and promtool on PATH')
+                pytest.fail('cannot download Prometheus: run apt-get update, or put prometheus and promtool on PATH')
             os.makedirs(cache, exist_ok=True)
             for package in sorted(glob.glob(folder + '/*.deb')):
                 subprocess.run(['dpkg-deb', '-x', package, cache], check=True)
@@ -271,8 +274,3 @@ class Prometheus(unittest.TestCase):
         for noun, verb in re.findall(r'`barnabas ([a-z]+) ([a-z-]+)', runbook):
             usage = subprocess.run([BARNABAS, noun, '--help'], capture_output=True, text=True, check=True).stdout
             self.assertRegex(usage, r'(?m)^  (%s )?%s\s' % (noun, verb))
-
-
-if __name__ == '__main__':
-    provide_prometheus()
-    unittest.main()

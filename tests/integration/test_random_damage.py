@@ -13,13 +13,17 @@ import threading
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, LineCounter, read, wait_for
 from tests.support.damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABASD, HISTORY_PRODUCER, TRANSACTION_PRODUCER, need
+from tests.support.programs import BARNABASD, HISTORY_PRODUCER, TRANSACTION_PRODUCER
+from tests.support.variants import LONG_SEED, Variant
 
-FLIPS = int(os.environ.get('FLIPS', 42))  # Each kind of file once on each node.
-SEED = int(os.environ.get('SEED', 1))
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
+FLIPS = 42  # Each kind of file once on each node.
+SEED = 1
 PARTITIONS = 2
 TOPICS = 'plain', 'ledger'
 REPLICATED = ['%s-%d' % (topic, partition) for topic in TOPICS for partition in range(PARTITIONS)] + ['__consumer_offsets-0', '__transaction_state-0']
@@ -30,6 +34,10 @@ KINDS = ['plain-?/*.log', 'ledger-?/*.log', 'ledger-?/*.log', '__[ct][or]*-0/*.l
          '*-?/partition.metadata', '*-offset-checkpoint', 'ledger-?/*.txnsum', 'meta.properties']
 CONSUMER = ['-q', '-X', 'check.crcs=true', '-X', 'isolation.level=read_committed', '-X', 'auto.offset.reset=error', '-f', '%t %p %o %T %s\n']
 Record = collections.namedtuple('Record', 'offset timestamp value')
+
+
+def setUpModule():
+    use_a_real_disk()
 
 
 def parse_records(output):
@@ -237,7 +245,4 @@ class RandomDamage(unittest.TestCase):
             raise
 
 
-if __name__ == '__main__':
-    need('kcat')
-    use_a_real_disk()
-    unittest.main()
+long = Variant('long', 'damage', FLIPS=200, SEED=LONG_SEED)

@@ -8,13 +8,14 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-from tests.support.programs import BARNABAS, BARNABASD, need
+import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.programs import BARNABAS, BARNABASD, ROOT
+
+pytestmark = pytest.mark.needs('kcat', 'unshare', 'ip')
 UNSHARE = ['unshare', '--net', '--pid', '--kill-child', '--mount-proc'] + (['--map-root-user'] if os.geteuid() else [])
 
 
@@ -34,23 +35,17 @@ def create_checkout(work):
     for stub in ('bin/cmake', 'tests/run.sh'):
         (work / stub).symlink_to(shutil.which('true'))
     (work / 'conf/debian_packages.sh').write_text((ROOT / 'conf/debian_packages.sh').read_text() + 'packages_need() { :; }\n')
-    (work / 'build/release/broker/barnabasd').symlink_to(os.path.abspath(BARNABASD))
-    (work / 'build/release/console/barnabas').symlink_to(os.path.abspath(BARNABAS))
+    (work / 'build/release/broker/barnabasd').symlink_to(BARNABASD)
+    (work / 'build/release/console/barnabas').symlink_to(BARNABAS)
 
 
-def main():
-    need('kcat', 'unshare', 'ip')
+def test_readme_commands():
     probe = subprocess.run(UNSHARE + ['ip', 'link', 'set', 'lo', 'up'], capture_output=True, text=True)
     if probe.returncode != 0:
-        print('SKIPPED: cannot create namespaces: ' + probe.stderr.strip())
-        return 77
+        pytest.skip('cannot create namespaces: ' + probe.stderr.strip())
     with tempfile.TemporaryDirectory(prefix='barnabas-readme.') as work:
         create_checkout(Path(work))
         env = dict(os.environ, PATH=work + '/bin:' + os.environ['PATH'], HOME=work, TMPDIR=work, XDG_STATE_HOME=work,
                    XDG_CONFIG_HOME=work)
         command = UNSHARE + ['bash', '-exo', 'pipefail', '-c', 'ip link set lo up\n' + readme_script()]
-        return subprocess.run(command, cwd=work, env=env, stdin=subprocess.DEVNULL, timeout=240).returncode
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+        subprocess.run(command, cwd=work, env=env, stdin=subprocess.DEVNULL, timeout=240, check=True)

@@ -3,77 +3,16 @@ records must be stored once and in order, new replicas must join the ISR, and ol
 """
 import os
 import signal
-import socket
-import struct
 import time
 import unittest
 
+import pytest
+
 from tests.integration.test_failover import PARTITIONS, Load
+from tests.support.admin_requests import reassign, reassigning_topics
 from tests.support.cluster import Cluster
-from tests.support.programs import need
 
-ALTER, LIST = 45, 46
-
-
-def varint(value):
-    out = b''
-    while value >= 0x80:
-        out, value = out + bytes([value & 0x7f | 0x80]), value >> 7
-    return out + bytes([value])
-
-
-def compact(text):
-    return varint(len(text) + 1) + text.encode()
-
-
-def ids(numbers):
-    return varint(0) if numbers is None else varint(len(numbers) + 1) + b''.join(struct.pack('>i', n) for n in numbers)
-
-
-def connect(addresses):
-    """Returns a socket connected to the first reachable broker in `addresses`."""
-    for address in addresses:
-        try:
-            host, port = address.split(':')
-            return socket.create_connection((host, int(port)), 30)
-        except ConnectionRefusedError:
-            continue
-    raise AssertionError('no broker listens at ' + ', '.join(addresses))
-
-
-def exchange(addresses, key, version, body):
-    """Sends a request with a flexible header and returns the response body."""
-    request = struct.pack('>hhih', key, version, 1, 4) + b'test' + b'\0' + body
-    with connect(addresses) as sock:
-        sock.sendall(struct.pack('>i', len(request)) + request)
-        with sock.makefile('rb') as stream:
-            return stream.read(struct.unpack('>i', stream.read(4))[0])[5:]
-
-
-def reassign(servers, topic, targets):
-    """Sends AlterPartitionReassignments. `targets` maps a partition to its new replicas, or to None to cancel.
-    Returns (top-level error code, partition error codes).
-    """
-    parts = b''.join(struct.pack('>i', p) + ids(target) + b'\0' for p, target in targets.items())
-    body = struct.pack('>i', 30000) + varint(2) + compact(topic) + varint(len(targets) + 1) + parts + b'\0' + b'\0'
-    response = exchange(servers.bootstrap.split(','), ALTER, 0, body)
-    error, at = struct.unpack_from('>h', response, 4)[0], 6
-    at += max(response[at], 1)                           # Skip the error message.
-    assert response[at] == 2, response                     # Expect one topic: a compact array stores its length plus 1.
-    at += 1 + response[at + 1]
-    codes, count, at = [], response[at] - 1, at + 1
-    for _ in range(count):
-        codes.append(struct.unpack_from('>h', response, at + 4)[0])
-        # Skip the partition's index, error code, error message and tagged fields.
-        at += 6 + max(response[at + 6], 1) + 1
-    return error, codes
-
-
-def reassigning_topics(servers):
-    """Returns the number of topics in a ListPartitionReassignments response."""
-    response = exchange(servers.bootstrap.split(',')[::-1], LIST, 0, struct.pack('>i', 30000) + b'\0' + b'\0')
-    assert response[4:7] == b'\0\0\0', response
-    return response[7] - 1
+pytestmark = [pytest.mark.network_threads(0), pytest.mark.needs('kcat')]
 
 
 class Reassign(unittest.TestCase):
@@ -148,8 +87,3 @@ class Reassign(unittest.TestCase):
         print('the reassignment took %.2f s, with two brokers killed during it' % (time.monotonic() - started), flush=True)
         self.load.wait_more()
         self.verify()
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -3,9 +3,11 @@ import subprocess
 import threading
 import unittest
 
-from tests.support.cluster import Cluster
-from tests.support.programs import need
+import pytest
 
+from tests.support.cluster import Cluster
+
+pytestmark = [pytest.mark.network_threads(2), pytest.mark.needs('kcat')]
 SETTINGS = ('default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.num.partitions=3',
             'broker.session.timeout.ms=4000', 'broker.heartbeat.interval.ms=500', 'replica.lag.time.max.ms=5000')
 
@@ -121,8 +123,3 @@ class Groups(ThreeBrokers):
         coordinator.start()
         self.cluster.wait_in_sync('__consumer_offsets', 3)
         self.cluster.wait_in_sync('t', 4)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

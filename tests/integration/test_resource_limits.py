@@ -7,12 +7,13 @@ import socket
 import struct
 import unittest
 
+import pytest
+
 from tests.support import record_batch_builder
 from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, free_ports, read, wait_for
 from tests.support.kafka_client import Conn
-from tests.support.programs import need
-from tests.support.resources import close_all
 
+pytestmark = [pytest.mark.slow, pytest.mark.network_threads(2), pytest.mark.needs('prlimit')]
 BUDGET_BYTES = 200_000_000
 API_VERSIONS = struct.pack('>ihhih', 10, 18, 0, 1, -1)
 
@@ -22,9 +23,6 @@ def status_bytes(broker, field):
 
 
 class ResourceLimits(unittest.TestCase):
-    def setUp(self):
-        self.addCleanup(close_all)
-
     def connect(self, address, source=None):
         sock = Conn(address, source=source).sock
         self.addCleanup(sock.close)
@@ -45,8 +43,7 @@ class ResourceLimits(unittest.TestCase):
                         'inter.broker.listener.name=NODES', *settings)
         broker.address, nodes, controller = ('127.0.0.1:%d' % port for port in free_ports(3))
         broker.settings.append('listeners=PLAINTEXT://%s,NODES://%s,CONTROLLER://%s' % (broker.address, nodes, controller))
-        arguments = ['prlimit', '--nofile=%d' % files] + broker.arguments()
-        broker.arguments = lambda: arguments
+        broker.wrapper = ['prlimit', '--nofile=%d' % files]
         return broker.start(), nodes, controller
 
     def test_max_connections(self):
@@ -142,8 +139,3 @@ class ResourceLimits(unittest.TestCase):
         if status_bytes(target, 'VmSize') < 1 << 40:  # A sanitizer maps terabytes, and holds on to freed memory.
             self.assertLess(status_bytes(target, 'VmHWM'), BUDGET_BYTES + 100_000_000)
         self.assertLess(sum(not rest for rest in unsent.values()), 50)
-
-
-if __name__ == '__main__':
-    need('prlimit')
-    unittest.main()

@@ -9,11 +9,14 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.support.cluster import Cluster, wait_for
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
 
+pytestmark = pytest.mark.slow
 TOPIC = 'restored-' + 'x' * 200
 CONFLICT = 'lacks the committed offsets'
 
@@ -194,7 +197,3 @@ class Restore(unittest.TestCase):
         self.write(b'other')
         self.start(*self.nodes[:2])
         self.expect(b'old', b'other')
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -9,20 +9,26 @@ import signal
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support import history_checker
 from tests.support.cluster import Cluster, LineCounter, read
 from tests.support.kafka_client import Conn
-from tests.support.programs import HISTORY_PRODUCER, need
+from tests.support.programs import HISTORY_PRODUCER
+from tests.support.software import THIS_BUILD
+from tests.support.variants import Variant
 
-ROUNDS = int(os.environ.get('ROUNDS', '1'))
-KILLS = int(os.environ.get('KILLS', '2'))
+pytestmark = [pytest.mark.network_threads(2), pytest.mark.needs('kcat')]
+ROUNDS = 1
+KILLS = 2
 LONGEST_GAP_S = 3
-PER_SECOND = 1000
 PARTITIONS = 4
 
 
 class Rolling(unittest.TestCase):
     cluster_type = Cluster
+    software = THIS_BUILD
+    per_second = 1000
 
     def create_topics(self):
         with Conn(self.servers.brokers[0].address) as conn:
@@ -30,14 +36,14 @@ class Rolling(unittest.TestCase):
 
     def setUp(self):
         self.servers = self.cluster_type(3, 'min.insync.replicas=2', 'default.replication.factor=3', 'offsets.topic.num.partitions=3',
-                                         'transaction.state.log.num.partitions=3', 'group.initial.rebalance.delay.ms=500')
+                                         'transaction.state.log.num.partitions=3', 'group.initial.rebalance.delay.ms=500', software=self.software)
         self.addCleanup(self.servers.close)
         self.servers.start()
         self.create_topics()
         login = self.servers.client_settings
         self.servers.wait_in_sync('h', PARTITIONS)
         # Lower librdkafka's 10 s maximum reconnect backoff, because restarted brokers become leaders immediately.
-        self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name,
+        self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(self.per_second), name,
                                               'enable.idempotence=true', 'reconnect.backoff.max.ms=100', 'debug=eos', *login)
                         for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
@@ -71,7 +77,7 @@ class Rolling(unittest.TestCase):
         return max(after - before for before, after in zip(times, times[1:]))
 
     def wait_more(self):
-        targets = {name: acked() + PER_SECOND for name, acked in self.acked.items()}
+        targets = {name: acked() + self.per_second for name, acked in self.acked.items()}
         self.servers.until('writes continue', lambda: all(acked() > targets[name] for name, acked in self.acked.items()))
 
     def restart(self, broker):
@@ -125,6 +131,4 @@ class Rolling(unittest.TestCase):
         return rows(), final, gap
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+long = Variant('long', 'restarts', ROUNDS=5, KILLS=20)

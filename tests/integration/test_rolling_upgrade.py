@@ -1,9 +1,4 @@
-#!/usr/bin/env python3
-"""Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build, and goes back. It is not part of CI.
-
-    tests/integration/rolling_upgrade.py COMMIT|PROGRAM [BUILD]
-
-A commit is built in build/upgrade. BUILD (default build/release) must have been built with -DBARNABAS_TESTS=ON.
+"""Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build, and goes back.
 
 The cluster uses TLS, SCRAM, ACLs and a quota. Two idempotent producers, a transactional producer and a group of two
 consumers run throughout. The test upgrades, stores state that the older program does not know, goes back, and upgrades again.
@@ -12,37 +7,27 @@ must be stored and consumed once, and the users, ACLs, quotas and the offsets of
 """
 import json
 import os
-import subprocess
-import sys
-import unittest
-from pathlib import Path
 
-import tests.support.cluster
+import pytest
+
 from tests.integration import test_rolling_restart
-from tests.support.programs import need
+from tests.support.programs import TRANSACTION_PRODUCER
 from tests.support.secure_cluster_fixture import SecureCluster
+from tests.support.software import THIS_BUILD, older_release
 
-ROOT = Path(__file__).resolve().parents[2]
+pytestmark = [pytest.mark.long, pytest.mark.upgrade, pytest.mark.needs('kcat', 'openssl')]
 RECORDS_PER_TRANSACTION = 5  # See transaction_producer.c.
-test_rolling_restart.PER_SECOND = 50
-
-
-def build_commit(name):
-    commit = subprocess.run(['git', 'rev-parse', '-q', '--verify', name + '^{commit}'], cwd=ROOT, stdout=subprocess.PIPE, text=True)
-    if commit.returncode != 0:
-        sys.exit('%s is neither a program nor a commit of this repository' % name)
-    source = ROOT / 'build/upgrade' / commit.stdout.strip()
-    source.mkdir(parents=True, exist_ok=True)
-    subprocess.run(['tar', '-x'], input=subprocess.check_output(['git', 'archive', source.name], cwd=ROOT), cwd=source, check=True)
-    subprocess.run(['cmake', '--preset', 'release'], cwd=source, check=True)
-    subprocess.run(['cmake', '--build', 'build/release', '--target', 'barnabasd'], cwd=source, check=True)
-    return source / 'build/release/broker/barnabasd'
 
 
 class Upgrade(test_rolling_restart.Rolling):
-    """setUp() starts the cluster and the clients, with the program in tests.support.cluster.BARNABASD."""
+    """setUp() starts the cluster and the clients, with the older release."""
     cluster_type = SecureCluster
-    new_program = transaction_producer = None
+    per_second = 50
+    test_rolling_restart_is_transparent = test_leaders_are_killed = None
+
+    @classmethod
+    def setUpClass(cls):
+        cls.software = older_release()
 
     def create_topics(self):
         self.servers.console_options += ['--timeout', '60']
@@ -69,10 +54,11 @@ class Upgrade(test_rolling_restart.Rolling):
         self.servers.until('transactions continue', lambda: len(self.lines('ledger')) > before + 3 or self.ledger.poll() is not None)
         self.assertIsNone(self.ledger.poll(), self.lines('ledger.stderr')[-5:])
 
-    def restart_each_node(self):
+    def restart_each_node(self, software):
         for broker in self.servers.brokers:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
             self.wait_more()
+            broker.software = software
             self.restart(broker)
             self.servers.wait_in_sync('ledger', 1)
             self.servers.wait_in_sync('__transaction_state', 3)
@@ -102,47 +88,26 @@ class Upgrade(test_rolling_restart.Rolling):
         print('%d of %d transactions were committed, and only those are visible' % (len(committed), len(self.lines('ledger'))))
 
     def test_upgrade(self):
-        self.ledger = self.run_client('ledger', self.transaction_producer, self.servers.bootstrap, 'ledger', '1',
+        self.ledger = self.run_client('ledger', TRANSACTION_PRODUCER, self.servers.bootstrap, 'ledger', '1',
                                       'reconnect.backoff.max.ms=100', *self.servers.client_settings)
         self.wait_more()
         self.pass_note(b'before\n')
         security = self.security()
-        old_program, tests.support.cluster.BARNABASD = tests.support.cluster.BARNABASD, self.new_program
-        self.restart_each_node()
+        self.restart_each_node(THIS_BUILD)
         policies = self.store_new_state()
-        tests.support.cluster.BARNABASD = old_program
-        self.restart_each_node()
+        self.restart_each_node(self.software)
         self.assertEqual(self.security(), security)
         self.pass_note(b'back\n')
-        tests.support.cluster.BARNABASD = self.new_program
-        self.restart_each_node()
+        self.restart_each_node(THIS_BUILD)
         self.assertEqual(self.listing('policy', 'list'), policies)
         levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
         if levels:
             self.servers.command('cluster', 'upgrade-feature', *levels, '--confirm', 'cluster')
         print('raised features:', ' '.join(levels) or 'none', flush=True)
-        self.restart_each_node()
+        self.restart_each_node(THIS_BUILD)
         self.assertEqual(self.lower_features(), [])
         self.assertEqual(self.security(), security)
         self.pass_note(b'after\n')
         self.check_transactions()
         consumed, stored, _ = self.verify()
         self.assertEqual(sorted(consumed), sorted(stored), 'each record must be consumed once')
-
-
-def main(old, build=ROOT / 'build/release'):
-    need('kcat', 'openssl')
-    programs = [os.path.join(build, path) for path in ('broker/barnabasd', 'console/barnabas', 'tests/integration/history_producer',
-                                                       'tests/integration/transaction_producer')]
-    for program in programs:
-        if not os.path.isfile(program):
-            sys.exit('%s is missing: build with -DBARNABAS_TESTS=ON' % program)
-    Upgrade.new_program, tests.support.cluster.BARNABAS, test_rolling_restart.HISTORY_PRODUCER, Upgrade.transaction_producer = programs
-    tests.support.cluster.BARNABASD = os.path.abspath(old if os.path.isfile(old) else build_commit(old))
-    unittest.main(argv=[sys.argv[0], 'Upgrade.test_upgrade'])
-
-
-if __name__ == '__main__':
-    if len(sys.argv) not in (2, 3) or sys.argv[1].startswith('-'):
-        sys.exit(__doc__)
-    main(*sys.argv[1:])

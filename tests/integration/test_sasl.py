@@ -8,16 +8,22 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, Cluster, free_ports, wait_for
 from tests.support.kafka_client import Conn, text
-from tests.support.programs import need
 from tests.support.record_batch_builder import batch_of
 from tests.support.sasl_clients import (AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, Provider, SaslConn,
                                         SigningKey, bearer_message, key_set, scram_final)
 
+pytestmark = [pytest.mark.slow, pytest.mark.network_threads(2), pytest.mark.needs('kcat', 'openssl')]
 SCRAM = 'SCRAM-SHA-256'
 PLAIN_USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config'
+
+
+def setUpModule():
+    os.environ['no_proxy'] = '127.0.0.1'
 
 
 def format_with(broker, *users):
@@ -331,9 +337,3 @@ class Nodes(unittest.TestCase):
         members[0].wait_log('metadata quorum: leader')
         outsider.wait_log('cannot log in to another node')
         wait_for('a refusal', lambda: any("authentication failed for user 'node'" in broker.log() for broker in members))
-
-
-if __name__ == '__main__':
-    need('kcat', 'openssl')
-    os.environ['no_proxy'] = '127.0.0.1'
-    unittest.main()

@@ -1,20 +1,21 @@
 """Follows broker/docs/securing-a-cluster.md under traffic, with the settings and commands that it reads from that page.
 
 Writes must continue while each node is down, and every record must be stored once and in order.
-The dynamic quorum is tested by default, and the static one too with ALL_VARIANTS=1.
+The dynamic quorum is tested by default, and the static one too in the long suite.
 """
-import os
 import re
 import unittest
 from pathlib import Path
+
+import pytest
 
 from tests.integration.test_failover import PARTITIONS, Load
 from tests.support.certificates import Authority
 from tests.support.cluster import Cluster, free_ports
 from tests.support.kafka_client import Conn
-from tests.support.programs import need
-from tests.support.secure_cluster_fixture import PASSWORD, format_node, log_in
+from tests.support.secure_cluster_fixture import PASSWORD, log_in
 
+pytestmark = [pytest.mark.slow, pytest.mark.network_threads(0), pytest.mark.needs('kcat', 'openssl')]
 GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
 
 
@@ -65,6 +66,8 @@ class StaticQuorum(unittest.TestCase):
     def assert_no_security_failure(self, node):
         self.assertNotRegex(node.log(), 'denied|authentication failed|plaintext|ERROR')
 
+    @pytest.mark.long
+    @pytest.mark.restarts
     def test_guide(self):
         open_listeners, move_nodes, close_listeners = blocks('ini')
         old_client = self.start_load('orders-old')
@@ -97,11 +100,15 @@ def with_bootstrap_servers(settings):
 class DynamicQuorum(StaticQuorum):
     """The nodes learn each other's endpoints from the metadata log and from responses (KIP-853)."""
 
+    def test_guide(self):
+        """Unlike the inherited test, this one is not marked `long`."""
+        super().test_guide()
+
     def prepare_quorum(self):
         voters = ','.join('%d@%s:%sA' % (node.node_id, node.controller_address, str(node.node_id) * 21) for node in self.cluster.brokers)
         for node in self.cluster.brokers:
             node.settings = [with_bootstrap_servers(setting) for setting in node.settings]
-            format_node(node, '--initial-controllers', voters)
+            node.format('--initial-controllers', voters)
 
     def wait_for_endpoints(self):
         def every_voter_has_endpoint():
@@ -112,8 +119,3 @@ class DynamicQuorum(StaticQuorum):
 
     def localize(self, text, node_id=1):
         return super().localize(with_bootstrap_servers(text), node_id)
-
-
-if __name__ == '__main__':
-    need('kcat', 'openssl')
-    unittest.main(defaultTest=None if os.environ.get('ALL_VARIANTS') else 'DynamicQuorum')

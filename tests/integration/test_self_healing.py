@@ -9,14 +9,18 @@ import subprocess
 import time
 import unittest
 
+import pytest
+
 from tests.support import history_checker
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.rack_cluster_fixture import FILLER, RATE_SETTING, TOPIC, RackCluster
+from tests.support.variants import Variant
 
-PARTITIONS = int(os.environ.get('PARTITIONS', 30))  # A broker has half of them, which is more than may move at once.
+pytestmark = pytest.mark.needs('kcat')
+PARTITIONS = 30  # A broker has half of them, which is more than may move at once.
 BATCHES = 3
-MOVE_SECONDS = 120 + PARTITIONS // 2
+MOVE_SECONDS = 135
 
 
 class SelfHealing(unittest.TestCase):
@@ -83,6 +87,4 @@ class SelfHealing(unittest.TestCase):
         self.verify(cluster, before, drained)
 
 
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()
+long = Variant('long', 'maintenance', PARTITIONS=1000, MOVE_SECONDS=620)

@@ -70,8 +70,7 @@ class Notifications(unittest.TestCase):
         broker = Broker()
         config = Path(broker.root, 'broker.ini')
         config.write_text('num.partitions = 2\n')
-        arguments = broker.arguments() + ['--config', str(config)]
-        broker.arguments = lambda: arguments
+        broker.options = ['--config', str(config)]
         self.supervise(broker)
         self.expect('READY')
 
@@ -129,7 +128,7 @@ class Notifications(unittest.TestCase):
                 wait_for('a write succeeds', lambda: conn.produce('t', {partition: records})[partition][0] == 0)
         broker.kill9()
         # A lease blocks the broker's open() of one segment, and so pauses the recovery of that partition.
-        signal.signal(signal.SIGIO, signal.SIG_IGN)
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
         with open(broker.data + '/t-2/%020d.log' % 0) as segment:
             fcntl.fcntl(segment, fcntl.F_SETLEASE, fcntl.F_RDLCK)
             self.supervise(broker)
@@ -138,7 +137,3 @@ class Notifications(unittest.TestCase):
         self.assertEqual(self.expect('STATUS', 'serving'), {'STATUS': 'serving'})
         broker.wait_log('recovery checked %d bytes' % (3 * len(records)))
         self.assertIn('loaded 3 of 3 partition logs', broker.log())
-
-
-if __name__ == '__main__':
-    unittest.main()

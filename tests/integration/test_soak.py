@@ -1,7 +1,5 @@
 """Soak test: hours of mixed load on three brokers, with faults injected in random order. tests/long.sh soak runs it.
 
-    SOAK_SECONDS=7200 SEED=7 APACHE_KAFKA_JARS=DIR soak.py
-
 The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
 and soak_recovery.py add the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
 1 MiB. Its open file count must be stable, and no broker may log an ERROR.
@@ -15,28 +13,28 @@ import os
 import random
 import re
 import shutil
-import sys
 import threading
 import time
-import unittest
 from pathlib import Path
+from unittest import mock
+
+import pytest
 
 from tests.integration import soak_features, soak_recovery, test_network_faults as faults
-from tests.support import history_checker, netns_cluster_fixture
-from tests.support.cluster import read
-from tests.support.programs import need
+from tests.support import history_checker
+from tests.support.cluster import Cluster, read
+from tests.support.downloads import kafka_jars
+from tests.support.programs import HEAP_USAGE_REPORTER, ROOT
+from tests.support.variants import LONG_SEED
 
-# Setting ROUNDS selects the long mode of test_network_faults, which uses Kafka's default timeouts.
-os.environ.setdefault('ROUNDS', '1')
+pytestmark = [pytest.mark.long, pytest.mark.soak, pytest.mark.root, pytest.mark.needs('kcat', 'openssl', 'java', 'javac')]
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
-LOGS = 'build/soak-logs'
+LOGS = ROOT / 'build/soak-logs'
 SAMPLE_S = 5
 JUDGED_RUN_S = 3600
 MAX_GROWTH_KIB = 1024
-HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_usage_reporter.so')
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
-NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
-faults.PER_SECOND = 60  # A low rate, because the history checker keeps every record in memory.
+NO_CACHES = 'glibc.malloc.tcache_count=0'
 # Each segment and leader epoch costs memory. Short retention and frequent metadata snapshots keep their number
 # constant.
 SETTINGS = ('log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
@@ -105,16 +103,19 @@ class Soak(faults.Namespaces):
     test_faults = None
 
     def setUp(self):
-        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS, *soak_recovery.SETTINGS)
+        kafka_jars()  # The hosts cannot download them.
+        print('seed', LONG_SEED)
+        # The rate is low because the history checker keeps every record in memory.
+        self.enterContext(mock.patch.multiple(faults, PER_SECOND=60, **faults.long.constants))
+        self.servers = Cluster(3, 'min.insync.replicas=2', *SETTINGS, *soak_recovery.SETTINGS, own_hosts=True)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         self.addCleanup(self.save_logs)
         secured = soak_features.configure(self.servers)
         first = self.servers.broker(1)
         self.heap = os.path.join(first.root, 'heap')
-        plain = first.arguments()
-        first.arguments = lambda: ['env', 'LD_PRELOAD=' + os.path.abspath(HEAP_USE), 'HEAP_USE=' + self.heap,
-                                   NO_CACHES] + plain
+        first.preload.append(HEAP_USAGE_REPORTER)
+        first.environment.update(HEAP_USE=self.heap, GLIBC_TUNABLES=NO_CACHES)
         self.servers.start()
         with faults.Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', faults.PARTITIONS, 3), 0)
@@ -138,7 +139,7 @@ class Soak(faults.Namespaces):
         os.makedirs(LOGS)
         for broker in self.servers.brokers:
             Path(LOGS, 'broker-%d.log' % broker.node_id).write_text(self.whole_log(broker))
-        print("the brokers' logs are in " + LOGS)
+        print("the brokers' logs are in", LOGS)
 
     @staticmethod
     def whole_log(broker):
@@ -210,11 +211,3 @@ class Soak(faults.Namespaces):
         for name, check in checks.items():
             with self.subTest(name):  # One failure must not hide the other results of a long run.
                 check()
-
-
-if __name__ == '__main__':
-    need('kcat', 'openssl', 'java', 'javac')
-    if not os.path.isdir(soak_features.JARS):
-        sys.exit("set APACHE_KAFKA_JARS to the folder of Kafka's jars, or run tests/long.sh soak")
-    netns_cluster_fixture.enter()
-    sys.exit(0 if unittest.main(argv=sys.argv[:1] + ['Soak'], exit=False).result.wasSuccessful() else 1)

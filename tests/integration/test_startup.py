@@ -10,9 +10,13 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, free_ports
-from tests.support.programs import BARNABASD, need
+from tests.support.programs import BARNABASD
+
+pytestmark = pytest.mark.needs('kcat')
 
 
 def run(*args, seconds=30):
@@ -147,8 +151,7 @@ class Lifecycle(unittest.TestCase):
             'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OPEN:PLAINTEXT,TLS:SSL,OPTIONAL:SSL,MTLS:SSL,SASL:SASL_SSL',
             'advertised.listeners=PLAINTEXT://127.0.0.2:9001', 'sasl.enabled.mechanisms=SCRAM-SHA-512', *authority.settings(authority.issue()),
             'listener.name.optional.ssl.client.auth=requested', 'listener.name.mtls.ssl.client.auth=required']
-        command = unshare + self.broker.arguments()
-        self.broker.arguments = lambda: command
+        self.broker.wrapper = unshare
         warned = re.findall(r'WARN listener (\w+) does not require authentication.*full access', self.broker.start().log())
         self.assertEqual(warned, ['OPEN', 'TLS', 'OPTIONAL'])
 
@@ -326,8 +329,3 @@ class Signals(unittest.TestCase):
         broker.process.send_signal(signal.SIGINT)
         self.assertEqual(broker.process.wait(30), 0)
         broker.close()
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -96,7 +96,3 @@ class Format(unittest.TestCase):
         self.assertFalse(os.path.exists(self.data))
         code, _, err = run('format', '--cluster-id')
         self.assertEqual((code, 'barnabasd: option --cluster-id requires a value (ID)\n'), (2, err))
-
-
-if __name__ == '__main__':
-    unittest.main()

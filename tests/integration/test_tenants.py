@@ -1,7 +1,7 @@
 """For each row of the table of shared limits, alice exhausts the limit on three nodes and bob is still served: at once, after each of
 two restarts of the cluster, and after the loss of a node.
 
-The rows come from the broker's metrics, and each needs a scenario here. Without ALL_VARIANTS=1, only the quick scenarios run, with
+The rows come from the broker's metrics, and each needs a scenario here. Except in the variant `long`, only the quick scenarios run, with
 one restart. LIMITS=NAME,... selects rows."""
 import contextlib
 import itertools
@@ -19,8 +19,9 @@ from tests.support.cluster import Broker, wait_for
 from tests.support.kafka_client import text
 from tests.support.metrics_fixture import Endpoint
 from tests.support.share_consumer import take_bytes
+from tests.support.variants import Variant
 
-ALL_VARIANTS = os.environ.get('ALL_VARIANTS') == '1'
+ALL_SCENARIOS = False
 REACHED = 'barnabas_shared_limit_reached_total{limit="%s"}'
 PRODUCE, FETCH, METADATA, SASL_AUTHENTICATE = 0, 1, 3, 36
 POLICY_VIOLATION, THROTTLING_QUOTA_EXCEEDED, SHARE_SESSION_LIMIT_REACHED = 44, 89, 133
@@ -365,13 +366,13 @@ class Tenants(unittest.TestCase):
         self.start(cluster)
         scenario.prepare()
         first, later = self.play_round(scenario), 0
-        for _ in range(2 if ALL_VARIANTS else 1):
+        for _ in range(2 if ALL_SCENARIOS else 1):
             for node in cluster.brokers:
                 self.assertIsNone(node.process.poll(), node.log()[-3000:])
                 node.kill9()
             cluster.start()
             later += self.play_round(scenario)
-        if ALL_VARIANTS:
+        if ALL_SCENARIOS:
             self.assertEqual(cluster.broker(1).stop(), 0)
             later += self.play_round(scenario)
         self.assertLessEqual(later, first * scenario.tolerance, "a restart or a failover has renewed alice's share")
@@ -385,7 +386,7 @@ class Tenants(unittest.TestCase):
             limits = re.findall(REACHED % r'(\w+)', endpoint.get('/metrics')[1])
         self.assertEqual(set(limits), {scenario.limit for scenario in SCENARIOS})
         wanted = os.environ['LIMITS'].split(',') if 'LIMITS' in os.environ else limits
-        for kind in (kind for limit in wanted for kind in SCENARIOS if kind.limit == limit and (kind.is_quick or ALL_VARIANTS)):
+        for kind in (kind for limit in wanted for kind in SCENARIOS if kind.limit == limit and (kind.is_quick or ALL_SCENARIOS)):
             scenario, started = kind(), time.monotonic()
             with self.subTest(kind.__name__), contextlib.closing(scenario.cluster):
                 self.play(scenario)
@@ -416,5 +417,4 @@ class Tenants(unittest.TestCase):
         self.assertEqual(cluster.broker(1).stop(), 0, cluster.logs())
 
 
-if __name__ == '__main__':
-    unittest.main()
+long = Variant('long', 'tenants', ALL_SCENARIOS=True)

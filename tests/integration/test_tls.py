@@ -8,12 +8,14 @@ import ssl
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support import certificates, record_batch_builder
 from tests.support.cluster import Broker, Cluster, read, wait_for, write_volume
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS, need
-from tests.support.resources import close_all
+from tests.support.programs import BARNABAS
 
+pytestmark = [pytest.mark.threads, pytest.mark.network_threads(2), pytest.mark.needs('kcat', 'openssl')]
 # The fixtures name their client listener PLAINTEXT, whichever protocol it has.
 ALL_TLS = 'listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL'
 PREFIX = 'listener.name.plaintext.'
@@ -33,9 +35,6 @@ class Tls(unittest.TestCase):
     def setUpClass(cls):
         cls.ca, cls.other_ca = certificates.Authority(), certificates.Authority('Other CA')
         cls.node = cls.ca.issue()
-
-    def tearDown(self):
-        close_all()
 
     def start(self, *settings):
         return VerboseBroker(ALL_TLS, *self.ca.settings(self.node), *settings).start()
@@ -278,8 +277,3 @@ class Tls(unittest.TestCase):
         tasks = '/proc/%d/task/' % broker.process.pid
         wait_for('a handshake thread', lambda: 'bnb-tls\n' in [read(tasks + task + '/comm') for task in os.listdir(tasks)])
         self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
-
-
-if __name__ == '__main__':
-    need('kcat', 'openssl')
-    unittest.main()

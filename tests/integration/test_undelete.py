@@ -4,8 +4,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.support.backup_fixture import TIERED, BackupCluster, Transaction
-from tests.support.programs import need
+
+pytestmark = pytest.mark.needs('kcat')
 
 
 class Undelete(unittest.TestCase):
@@ -87,8 +90,3 @@ class Undelete(unittest.TestCase):
         out = c.run('topic delete secret --confirm secret')
         self.assertRegex(out, r'(?s)deleted permanently\..*not held')
         self.assertNotIn('To undo', out)
-
-
-if __name__ == '__main__':
-    need('kcat')
-    unittest.main()

@@ -5,11 +5,15 @@ import ssl
 import subprocess
 import unittest
 
+import pytest
+
 from tests.support import certificates
 from tests.support.cluster import Cluster, free_ports, wait_for
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS
 from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
+
+pytestmark = pytest.mark.needs('openssl')
 
 
 class UserBlock(unittest.TestCase):
@@ -54,7 +58,7 @@ class UserBlock(unittest.TestCase):
 
     def connect(self, address, tls=None):
         conn = self.enterContext(Conn(address, tls=tls))
-        conn.request(18, 0, b'')
+        conn.call('ApiVersions', 0)
         return conn
 
     def assert_closed(self, function, *args):
@@ -100,8 +104,3 @@ class UserBlock(unittest.TestCase):
         self.log_in(nodes[0], 'eve')
         nodes[3].start()
         self.assertIn('not blocked on any node', self.confirmed('change resume last'))
-
-
-if __name__ == '__main__':
-    need('openssl')
-    unittest.main()

@@ -5,15 +5,15 @@ import mmap
 import os
 import signal
 import struct
-import sys
 import tempfile
+import unittest
 
 BLOCK = 4096
 Batch = collections.namedtuple('Batch', 'offset next_offset position size')
 
 
 def use_a_real_disk():
-    """Puts temporary files where cached pages can be dropped, or else skips the script."""
+    """Puts temporary files where cached pages can be dropped, or else skips the test."""
     for folder in tempfile.gettempdir(), '/var/tmp':
         try:
             with tempfile.NamedTemporaryFile(dir=folder, buffering=0) as file:
@@ -26,8 +26,7 @@ def use_a_real_disk():
             if not any(' %d:%d ' % (os.major(device), os.minor(device)) in line and ' - tmpfs ' in line for line in mounts):
                 tempfile.tempdir = folder
                 return
-    print('SKIPPED: needs TMPDIR or /var/tmp on a disk that supports O_DIRECT')
-    sys.exit(77)
+    raise unittest.SkipTest('needs TMPDIR or /var/tmp on a disk that supports O_DIRECT')
 
 
 def read_file(path):

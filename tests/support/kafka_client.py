@@ -101,14 +101,18 @@ class Conn:
         """Returns the Kafka error code: 0 on success, 3 for UNKNOWN_TOPIC_OR_PARTITION."""
         return self.call('DeleteTopics', 1, TopicNames=[name], TimeoutMs=timeout_ms)['Responses'][0]['ErrorCode']
 
-    def produce(self, topic, batches, timeout_ms=30000):
-        """Produces {partition: batch} with acks=all. Returns {partition: (error code, base offset)}."""
-        self.send_produce(topic, batches, timeout_ms)
+    def produce(self, topic, batches, timeout_ms=30000, **fields):
+        """Produces {partition: batch} with acks=all. Returns {partition: (error code, base offset)}.
+
+        `fields` are further fields of the request, such as Acks or TransactionalId.
+        """
+        self.send_produce(topic, batches, timeout_ms, **fields)
         return self.produce_response()
 
-    def send_produce(self, topic, batches, timeout_ms):
+    def send_produce(self, topic, batches, timeout_ms, **fields):
         partitions = [dict(Index=partition, Records=batch) for partition, batch in batches.items()]
-        self.send_call('Produce', 3, Acks=-1, TimeoutMs=timeout_ms, TopicData=[dict(Name=topic, PartitionData=partitions)])
+        self.send_call('Produce', 3, TimeoutMs=timeout_ms, TopicData=[dict(Name=topic, PartitionData=partitions)],
+                       **{'Acks': -1, **fields})
 
     def produce_response(self):
         partitions = self.call_response('Produce', 3)['Responses'][0]['PartitionResponses']
@@ -125,6 +129,23 @@ class Conn:
 
     def fetch_response(self):
         return self.call_response('Fetch', 4)['Responses'][0]['Partitions'][0]['Records'] or b''
+
+    def delete_records(self, topic, partition, before):
+        """Returns the Kafka error code."""
+        topics = [dict(Name=topic, Partitions=[dict(PartitionIndex=partition, Offset=before)])]
+        return self.call('DeleteRecords', 1, Topics=topics, TimeoutMs=30000)['Topics'][0]['Partitions'][0]['ErrorCode']
+
+    def find_coordinator(self, key, key_type=0):
+        """Returns (Kafka error code, node id). The key type is 0 for a group and 1 for a transactional id."""
+        response = self.call('FindCoordinator', 1, Key=key, KeyType=key_type)
+        return response['ErrorCode'], response['NodeId']
+
+    def commit_offsets(self, group, topic, offsets, generation=-1, member=''):
+        """Commits {partition: offset}. Returns {partition: error code}."""
+        partitions = [dict(PartitionIndex=partition, CommittedOffset=offset) for partition, offset in offsets.items()]
+        response = self.call('OffsetCommit', 2, GroupId=group, GenerationIdOrMemberEpoch=generation, MemberId=member,
+                             Topics=[dict(Name=topic, Partitions=partitions)])
+        return {partition['PartitionIndex']: partition['ErrorCode'] for partition in response['Topics'][0]['Partitions']}
 
     def set_broker_config(self, broker, key, value):
         """Sets a dynamic config of a broker id, or of '' for all brokers. Returns the Kafka error code."""

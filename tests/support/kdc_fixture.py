@@ -2,15 +2,15 @@
 
 packages_unpack_kerberos in conf/debian_packages.sh provides the programs. Installed ones are used otherwise.
 """
-import atexit
 import glob
 import os
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
+import unittest
 
+from tests.support import resources
 from tests.support.cluster import free_ports, wait_for
 
 REALM = 'EXAMPLE.TEST'
@@ -22,8 +22,7 @@ def program(name):
     folders = os.pathsep.join([UNPACKED + '/usr/sbin', UNPACKED + '/usr/bin', '/usr/sbin', os.environ['PATH']])
     path = shutil.which(name + '.mit', path=folders) or shutil.which(name, path=folders)  # Debian 13 has kinit.mit.
     if path is None:
-        print('skipped: %s is missing; tests/run.sh provides it' % name)
-        sys.exit(77)
+        raise unittest.SkipTest('%s is missing; tests/run.sh provides it' % name)
     return path
 
 
@@ -34,7 +33,7 @@ class Kdc:
         programs = {name: program(name) for name in ('krb5kdc', 'kdb5_util', 'kadmin.local', 'kinit')}
         self.programs, self.process, self.port = programs, None, free_ports(1)[0]
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        atexit.register(self.close)
+        resources.register(self)
         self.config = self.write_config('krb5.conf', self.port)
         modules = ''.join('db_module_dir = %s\n' % path for path in glob.glob(UNPACKED + '/usr/lib/*/krb5/plugins/kdb'))
         with open(self.path('kdc.conf'), 'w') as file:

@@ -1,10 +1,9 @@
 """Reads a node's metrics endpoint, and commits offsets so that it has group lag to report."""
 import http.client
 import re
-import struct
 
 from tests.support.cluster import free_ports
-from tests.support.kafka_client import Conn, text
+from tests.support.kafka_client import Conn
 
 
 class Endpoint:
@@ -44,16 +43,15 @@ def users_setting(**passwords):
 
 def set_quota(conn, entity, **values):
     """`entity` maps 'user' or 'client-id' to a name, or to None for the default."""
-    body = struct.pack('>ii', 1, len(entity)) + b''.join(text(key) + (b'\xff\xff' if name is None else text(name)) for key, name in entity.items())
-    body += struct.pack('>i', len(values)) + b''.join(text(key) + struct.pack('>d?', value, False) for key, value in values.items())
-    assert conn.request(49, 0, body + b'\0').take('iih')[2] == 0
+    entry = dict(Entity=[dict(EntityType=key, EntityName=name) for key, name in entity.items()],
+                 Ops=[dict(Key=key, Value=value) for key, value in values.items()])
+    assert conn.call('AlterClientQuotas', 0, Entries=[entry])['Entries'][0]['ErrorCode'] == 0
 
 
 def find_coordinator(conn, key, key_type=0):
     """Returns (node id, address), or None if the coordinator is not available yet."""
-    response = conn.request(10, 1, text(key) + bytes([key_type]))
-    (_, error), _ = response.take('ih'), response.text()
-    return None if error else (response.take('i'), '%s:%d' % (response.text(), response.take('i')))
+    response = conn.call('FindCoordinator', 1, Key=key, KeyType=key_type)
+    return None if response['ErrorCode'] else (response['NodeId'], '%(Host)s:%(Port)d' % response)
 
 
 def commit(conn, group, topic, offsets):
@@ -61,8 +59,5 @@ def commit(conn, group, topic, offsets):
     found = find_coordinator(conn, group)
     if not found:
         return None
-    body = text(group) + struct.pack('>ihqi', -1, 0, -1, 1) + text(topic) + struct.pack('>i', len(offsets))
     with Conn(found[1]) as coordinator:
-        response = coordinator.request(8, 2, body + b''.join(struct.pack('>iqh', *pair, 0) for pair in offsets.items()))
-    response.take('i'), response.text()
-    return None if any(response.array(lambda: response.take('ih')[1])) else found[0]
+        return None if any(coordinator.commit_offsets(group, topic, offsets).values()) else found[0]

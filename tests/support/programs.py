@@ -31,3 +31,7 @@ def need(*programs):
     missing = [name for name in programs if shutil.which(name) is None]
     if missing:
         raise unittest.SkipTest('needs ' + ', '.join(missing))
+
+
+def is_sanitized(program):
+    return any(name in Path(program).read_bytes() for name in (b'__asan_init', b'__tsan_init'))

@@ -2,9 +2,9 @@
 and about 400 records per second of uneven, keyed traffic.
 
 In a test:  cluster = RealisticCluster(); self.addCleanup(cluster.close); cluster.start()
-By hand:    python3 tests/support/realistic_cluster_fixture.py [--brokers N] [--kafka]
+By hand:    python3 -m tests.support.realistic_cluster_fixture [--brokers N] [--kafka]
 
-BARNABASD names the broker program, APACHE_KAFKA_JARS the jars for --kafka, and TMPDIR the place for the data.
+BARNABAS_BUILD names the build directory, and TMPDIR the place for the data.
 """
 import argparse
 import signal
@@ -12,6 +12,7 @@ import sys
 
 from tests.support.cluster import Cluster, wait_for
 from tests.support.kafka_client import Conn
+from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.workload_fixture import Workload
 
 EVENTS = {
@@ -84,7 +85,7 @@ class RealisticCluster(Cluster):
     def create_topics(self):
         with Conn(self.brokers[0].address, 120) as conn:
             def broker_count():
-                return conn.request(3, 4, bytes(5)).take('ii')[1]
+                return len(conn.call('Metadata', 4)['Brokers'])
 
             def in_sync_count():
                 return sum(leader >= 0 and len(isr) == self.replicas for leader, isr in conn.partitions(*TOPICS).values())
@@ -120,7 +121,7 @@ def main():
     options = parser.parse_args()
     for number in signal.SIGINT, signal.SIGTERM:
         signal.signal(number, lambda *_: sys.exit())
-    cluster = RealisticCluster(options.brokers, kafka=options.kafka)
+    cluster = RealisticCluster(options.brokers, software=KAFKA if options.kafka else THIS_BUILD)
     try:
         cluster.start()
         for broker in cluster.brokers:

@@ -14,6 +14,11 @@ def register(resource):
     return resource
 
 
+def on_close(function):
+    """Calls the function when a resource that is registered now would be closed."""
+    register(contextlib.ExitStack()).callback(function)
+
+
 def unregister(resource):
     if resource in OPEN:
         OPEN.remove(resource)

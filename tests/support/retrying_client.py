@@ -150,10 +150,9 @@ class Client:
         """Retries until the error code at byte `error_at` of the response's body is 0, and returns that body."""
         def attempt():
             if (key_type, key) not in self.coordinators:
-                response = self.conn().request(FIND_COORDINATOR, 1, text(key) + bytes([key_type]))
-                require_success(response.take('ih')[1])
-                response.text()
-                self.coordinators[key_type, key] = response.take('i')
+                error, node = self.conn().find_coordinator(key, key_type)
+                require_success(error)
+                self.coordinators[key_type, key] = node
             data = self.conn(self.coordinators[key_type, key]).request(api_key, version, body).data[4:]
             require_success(*struct.unpack_from('>h', data, error_at))
             return data

@@ -5,13 +5,12 @@ import hmac
 import http.server
 import json
 import ssl
-import struct
 import subprocess
 import tempfile
 import threading
 import time
 
-from tests.support.kafka_client import Conn, text
+from tests.support.kafka_client import Conn
 
 PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
@@ -40,17 +39,16 @@ class SaslConn(Conn):
 
     def __init__(self, address, mechanism, version=1, tls=None):
         super().__init__(address, tls=tls)
-        assert self.request(17, version, text(mechanism)).take('h') == 0
+        assert self.call('SaslHandshake', version, Mechanism=mechanism)['ErrorCode'] == 0
         self.lifetime_ms = None
 
     def authenticate(self, message):
         """Sends SaslAuthenticate and returns the broker's SASL message. Raises PermissionError if it is refused."""
-        response = self.request(36, 1, struct.pack('>i', len(message)) + message)
-        error, why = response.take('h'), response.text()
-        if error != 0:
-            raise PermissionError(error, why)
-        reply, self.lifetime_ms = response.take('%dsq' % response.take('i'))
-        return reply
+        response = self.call('SaslAuthenticate', 1, AuthBytes=message)
+        if response['ErrorCode'] != 0:
+            raise PermissionError(response['ErrorCode'], response['ErrorMessage'] or '')
+        self.lifetime_ms = response['SessionLifetimeMs']
+        return response['AuthBytes']
 
     def block(self, user, validates=False):
         """Sends BlockPrincipal, and returns the error code."""
@@ -59,8 +57,8 @@ class SaslConn(Conn):
 
     def authenticate_raw(self, message):
         """Exchanges one message in the form that follows SaslHandshake version 0."""
-        self.sock.sendall(struct.pack('>i', len(message)) + message)
-        return self.receive(struct.unpack('>i', self.receive(4))[0])
+        self.send_frame(message)
+        return self.receive_frame()
 
 
 def base64url(data):
