@@ -1,17 +1,21 @@
 """The fixtures, options and markers of the Python tests, and the cleanup that lets test files share a process."""
 import ast
 import contextlib
+import fcntl
 import operator
 import os
 import resource
 import shutil
 import signal
+import sys
 import tempfile
 import threading
 import types
 import unittest
+from pathlib import Path
 
 import pytest
+from xdist.scheduler import LoadFileScheduling
 
 from tests.support import resources
 from tests.support.cluster import ALWAYS_OFFLOAD, CLOSED_LOGS, DEFAULT_SETTINGS, KAFKA_TIMEOUTS, Broker, Cluster, open_logs
@@ -21,7 +25,9 @@ from tests.support.variants import Variant
 
 # The markers that do not select a suite.
 KEPT_BY_VARIANTS = {'root', 'needs', 'network_threads', 'not_in_variants', 'unsanitized', 'parametrize', 'skip', 'skipif', 'usefixtures', 'xfail'}
-START_ORDER = {}
+
+# Compiling the test files takes several seconds, which every worker would repeat without a cache.
+sys.dont_write_bytecode = False
 
 
 @pytest.fixture
@@ -44,6 +50,8 @@ def cleanup():
 
 
 def pytest_addoption(parser):
+    parser.addini('first_files', 'the files that start first', type='args')
+    parser.addini('split_files', 'the files whose tests may run in different workers', type='args')
     parser.addoption('--network-threads', type=int, metavar='COUNT', help='the default of the marker network_threads')
     parser.addoption('--constant', action='append', default=[], metavar='NAME=VALUE',
                      help='replace a constant of the test files with a Python literal, such as KILLS=50')
@@ -67,6 +75,27 @@ def named_subtest(_, msg='', **parameters):
 
 def constant_options(config):
     return {name: ast.literal_eval(value) for name, value in (option.split('=', 1) for option in config.getoption('constant'))}
+
+
+class Scheduling(LoadFileScheduling):
+    """Gives each worker whole files, because their tests share clusters, or single tests of the `split_files`."""
+
+    def _split_scope(self, nodeid):
+        file = super()._split_scope(nodeid)
+        return nodeid if Path(file).stem in self.config.getini('split_files') else file
+
+
+def pytest_xdist_make_scheduler(config, log):
+    return Scheduling(config, log) if config.getoption('dist') == 'loadfile' else None
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report(collector):
+    """Lets one worker compile a file, and the others wait for the cached result."""
+    with contextlib.ExitStack() as stack:
+        if isinstance(collector, pytest.Module) and collector.path.is_file():
+            fcntl.flock(stack.enter_context(open(collector.path)), fcntl.LOCK_EX)
+        yield
 
 
 class VariantModule(pytest.Module):
@@ -122,7 +151,9 @@ def apply_variant(item):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    items[:] = sorted(filter(apply_variant, items), key=lambda item: START_ORDER.get(item.path.stem, len(START_ORDER)))
+    items[:] = filter(apply_variant, items)
+    ranks = {name: rank for rank, name in enumerate(config.getini('first_files'))}
+    items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
     unsanitized = [item for item in items if item.get_closest_marker('unsanitized')]
     if unsanitized and os.path.exists(BARNABASD) and is_sanitized(BARNABASD):
         config.hook.pytest_deselected(items=unsanitized)

@@ -5,7 +5,8 @@ take checksums or commit points that have become outdated for damage.
 """
 import pytest
 
-from tests.interop.data_dir_compatibility import COMMON, COMPACT, PLAIN, Workload, create, numbers, wait_for_compaction
+from tests.interop.test_data_dir_compatibility import COMMON, COMPACT, PLAIN, Workload, numbers, wait_for_compaction
+from tests.support.admin_requests import create
 from tests.support.cluster import Cluster
 from tests.support.software import THIS_BUILD, older_release
 

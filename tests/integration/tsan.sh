@@ -12,15 +12,9 @@ if ! LOG=$({ cmake --preset tsan && cmake --build --preset tsan --target barnaba
 fi
 [ "${1:-}" != --build ] || exit 0
 export TSAN_OPTIONS="halt_on_error=1 exitcode=66 second_deadlock_stack=1"
-export BARNABASD=$PWD/build/tsan/broker/barnabasd BARNABAS=$PWD/build/release/console/barnabas
-export SEQUENCE_PRODUCER=$PWD/build/tsan/tests/integration/sequence_producer KILLS=2
 status=0
-NETWORK_THREADS=0 python3 -B tests/integration/test_durability.py || status=1
-export NETWORK_THREADS=2
-python3 -B tests/integration/test_network_threads.py || status=1
-python3 -B tests/integration/test_tls.py || status=1
-python3 -B tests/integration/test_failover.py Failover.test_each_broker_in_turn || status=1
-python3 -B tests/integration/test_metrics_endpoint.py MetricsEndpoint.test_traffic || status=1
+BARNABAS_BUILD=build/tsan BARNABAS=build/release/console/barnabas \
+    pytest-3 tests/integration -q -n 2 -m threads --network-threads 2 --constant KILLS=2 || status=1
 for program in $PROGRAMS; do
     LOG=$("build/tsan/$program" 2>&1) || { tail -n 40 <<<"$LOG"; status=1; }
 done
