@@ -11,6 +11,8 @@ add_executable(network_fault_injector network_fault_injector.c)
 target_compile_definitions(network_fault_injector PRIVATE _GNU_SOURCE)
 
 # Tests inject these libraries into a broker with LD_PRELOAD.
+add_library(clock_shifter SHARED clock_shifter.c)
+target_compile_definitions(clock_shifter PRIVATE _GNU_SOURCE)
 add_library(disk_failure_injector SHARED disk_failure_injector.c)
 target_link_libraries(disk_failure_injector PRIVATE ${CMAKE_DL_LIBS})
 add_library(heap_usage_reporter SHARED heap_usage_reporter.c)

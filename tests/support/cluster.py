@@ -18,7 +18,7 @@ import time
 from tests.support import resources
 from tests.support.hosts import Clock, Network, SmallDisk
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS
+from tests.support.programs import BARNABAS, CLOCK_SHIFTER
 from tests.support.software import CLUSTER_ID, THIS_BUILD
 from tests.support.tmux_driver import Terminal
 
@@ -184,13 +184,13 @@ class Broker:
     def on_host(self, command):
         """Returns a command that runs `command` with the node's host, clock and environment."""
         variables, preload = dict(self.environment), list(self.preload)
-        asan_options = [variables.get('ASAN_OPTIONS', os.environ.get('ASAN_OPTIONS', '')), 'verify_asan_link_order=0']
         if self.clock:
-            variables.update(self.clock.environment)
-            preload.append(self.clock.library)
-            asan_options.append(self.clock.ASAN_OPTION)
+            variables['CLOCK_OFFSET_FILE'] = self.clock.file
+            preload.append(CLOCK_SHIFTER)
         if preload:
-            variables.update(LD_PRELOAD=':'.join(preload), ASAN_OPTIONS=':'.join(asan_options))
+            assert all(map(os.path.exists, preload)), 'one of %s is missing; build the target test_programs' % preload
+            asan_options = variables.get('ASAN_OPTIONS', os.environ.get('ASAN_OPTIONS', ''))
+            variables.update(LD_PRELOAD=':'.join(preload), ASAN_OPTIONS=asan_options + ':verify_asan_link_order=0')
         env = ['env', *('%s=%s' % pair for pair in variables.items())] if variables else []
         return [*(self.host.prefix if self.host else []), *self.wrapper, *env, *command]
 

@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import errno
 import fcntl
-import glob
+import mmap
 import os
 import shutil
 import socket
@@ -162,23 +162,16 @@ class Network:
 
 
 class Clock:
-    """A wall clock that libfaketime shifts. The monotonic clock and the times of files stay those of the machine."""
-    # Otherwise AddressSanitizer's allocator reads the clock, and libfaketime then calls the allocator.
-    ASAN_OPTION = 'allocator_release_to_os_interval_ms=-1'
+    """A wall clock that clock_shifter.c shifts. The monotonic clock and the times of files stay those of the machine."""
 
     def __init__(self, directory):
-        libraries = glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')
-        if not libraries:
-            raise unittest.SkipTest('needs the package libfaketime')
-        self.library, self.file = libraries[0], Path(directory, 'clock')
-        self.environment = dict(FAKETIME_TIMESTAMP_FILE=self.file, FAKETIME_NO_CACHE=1, FAKETIME_DONT_FAKE_MONOTONIC=1, NO_FAKE_STAT=1)
-        self.set_offset(0)
+        self.file = Path(directory, 'clock')
+        self.file.write_bytes(bytes(8))
 
     def set_offset(self, seconds):
         """Sets the clock ahead of the machine's, or behind it if `seconds` is negative. A running node sees that at once."""
-        new = self.file.with_suffix('.new')
-        new.write_text('%+f\n' % seconds)
-        new.rename(self.file)
+        with open(self.file, 'r+b') as file, mmap.mmap(file.fileno(), 8) as memory, memoryview(memory).cast('q') as offset_ns:
+            offset_ns[0] = round(seconds * 10 ** 9)  # One store, so that the node never reads half of it.
 
 
 class SmallDisk:
