@@ -25,7 +25,7 @@ jobs:
       - name: Install the toolchains of the clients
         run: |
           . conf/debian_packages.sh
-          packages_need openjdk-17-jdk-headless maven npm python3-venv bzip2 ca-certificates curl git
+          packages_need openjdk-17-jdk-headless maven npm python3-pip bzip2 ca-certificates curl git
       - uses: actions/setup-go@v5
         with:
           go-version: stable

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures the broker CPU time that 10,000 ACLs add to a produce request.
 
-    tests/bench/acl_overhead [BARNABASD [PAIRS [REQUESTS]]]
+    python3 -m tests.bench.acl_overhead [BARNABASD [PAIRS [REQUESTS]]]
 
 Two brokers take turns serving REQUESTS (default 200) produce requests, PAIRS times (default 500). One has no authorizer.
 On the other the producer is not a super user, and the ACLs are literal, prefixed, wildcard and CIDR rules, half of which
@@ -13,13 +12,15 @@ import struct
 import sys
 
 from tests.bench import broker_helpers as helpers
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BARNABASD
+from tests.support.record_batch_builder import batch
 
 TOPIC = 'team-1234.orders'
 NO_SYNC = 'log.flush.interval.messages=9223372036854775807'
 AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'allow.everyone.if.no.acl.found=true')
 LITERAL, PREFIXED, WRITE, ALLOW, TOPIC_AUTHORIZATION_FAILED = 3, 4, 4, 3, 29
-text = helpers.admin.text
-PRODUCE = struct.pack('>hhii', -1, 1, 30000, 1) + text(TOPIC) + struct.pack('>iii', 1, 0, len(helpers.batch(1, 100))) + helpers.batch(1, 100)
+PRODUCE = struct.pack('>hhii', -1, 1, 30000, 1) + text(TOPIC) + struct.pack('>iii', 1, 0, len(batch(1, 100))) + batch(1, 100)
 
 
 def create_acls(conn, acls):
@@ -47,11 +48,11 @@ def microseconds_per_request(process, conn, count):
 def main():
     if len(sys.argv) > 4 or '--help' in sys.argv:
         sys.exit(__doc__)
-    binary, pairs, count = sys.argv[1:] + ['build/release/broker/barnabasd', 500, 200][len(sys.argv) - 1:]
+    binary, pairs, count = sys.argv[1:] + [BARNABASD, 500, 200][len(sys.argv) - 1:]
     # The brokers inherit one CPU, because the placement of their threads affects the cost more than ACLs do.
     os.sched_setaffinity(0, [max(os.sched_getaffinity(0))])
     with helpers.broker(binary, NO_SYNC) as plain, helpers.broker(binary, NO_SYNC, *AUTHORIZER) as secured:
-        brokers = [(process, helpers.admin.Conn(address)) for process, address, _ in (plain, secured)]
+        brokers = [(process, Conn(address)) for process, address, _ in (plain, secured)]
         for _, conn in brokers:
             conn.create_topic(TOPIC, 1, 1)
         conn = brokers[1][1]

@@ -1,24 +1,21 @@
-"""Helpers for single-broker benchmarks: start a broker, measure its resource use and build record batches."""
+"""Helpers for single-broker benchmarks: start a broker and measure its resource use."""
 import contextlib
 import glob
 import os
-import shutil
-import socket
 import statistics
-import subprocess
-import sys
 import tempfile
-import time
 
-from tests.support import kafka_client as admin
-from tests.support.cluster import read
-from tests.support.record_batch_builder import batch
+from tests.support import cluster, resources
+from tests.support.cluster import Broker, read
+from tests.support.java import BENCHMARK_JVM_OPTIONS
+from tests.support.software import Barnabas, Kafka
+
+BENCHMARK_KAFKA = Kafka(jvm_options=BENCHMARK_JVM_OPTIONS)
 
 
-def free_port():
-    with socket.socket() as sock:
-        sock.bind(('127.0.0.1', 0))
-        return sock.getsockname()[1]
+def wait_for(description, condition, seconds=60):
+    """Polls at a fixed rate, because some waits are timed."""
+    return cluster.wait_for(description, condition, seconds, max_pause_s=0.02)
 
 
 @contextlib.contextmanager
@@ -26,27 +23,9 @@ def broker(binary, *settings):
     """Runs a temporary broker with its data under the current directory. Yields (process, address, data
     directory).
     """
-    data = tempfile.mkdtemp(prefix='barnabas-bench.', dir='.')
-    address = '127.0.0.1:%d' % free_port()
-    command = [binary, '--data-dir', data]
-    for setting in ('listeners=PLAINTEXT://' + address,) + settings:
-        command += ['--set', setting]
-    process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        end = time.monotonic() + 30
-        while True:
-            try:
-                admin.Conn(address).sock.close()
-                break
-            except OSError:
-                if time.monotonic() > end or process.poll() is not None:
-                    sys.exit('the broker did not start')
-                time.sleep(0.05)
-        yield process, address, data
-    finally:
-        process.kill()
-        process.wait()
-        shutil.rmtree(data)
+    with tempfile.TemporaryDirectory(prefix='barnabas-bench.', dir='.') as data, resources.scope():
+        node = Broker(*settings, software=Barnabas(binary), data_dir=data).start()
+        yield node.process, node.address, data
 
 
 def cpu_us(broker):

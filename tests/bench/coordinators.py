@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Compares the transaction and group coordinators of Barnabas and Apache Kafka.
 
-    tests/bench/coordinators cpu [CLIENTS [PAIRS [WARM_UP_OPERATIONS]]]
-    tests/bench/coordinators load [OFFSETS [PAIRS]]
+    python3 -m tests.bench.coordinators cpu [CLIENTS [PAIRS [WARM_UP_OPERATIONS]]]
+    python3 -m tests.bench.coordinators load [OFFSETS [PAIRS]]
 
 `cpu` measures one broker's CPU time per operation, without fsync and with an fsync before each acknowledgement. Each client
 (16 by default) has its own connection, partition and group, and one request in flight. A transaction writes one 100-byte
@@ -12,8 +11,7 @@ record with transaction.version 2, and an offset commit covers one partition. Ka
 Each group has 10 topics of 10 partitions. The first two loads of each broker are a warm-up. The memory figure is the growth of
 Barnabas's resident set during a first load.
 
-The brokers take turns, and the figures are medians. APACHE_KAFKA_JARS is Kafka's jar directory, and BARNABASD selects the
-binary. The script needs the crc32c package; tests/interop/run.sh installs it in a virtual environment. Use an idle machine.
+The brokers take turns, and the figures are medians. BARNABASD selects the binary. Use an idle machine.
 """
 import concurrent.futures
 import itertools
@@ -24,13 +22,12 @@ import struct
 import sys
 import time
 
-from crc32c import crc32c
-
-from tests.bench import broker_helpers as helpers
-from tests.bench.broker_helpers import cpu_us, report
-from tests.support import apache_kafka_fixture as kafka
-from tests.support.cluster import Cluster, read, wait_for
+from tests.bench.broker_helpers import BENCHMARK_KAFKA, cpu_us, report, wait_for
+from tests.support.cluster import Cluster, read
+from tests.support.downloads import crc32c
 from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import batch
+from tests.support.software import THIS_BUILD
 
 PRODUCE, OFFSET_COMMIT, FIND_COORDINATOR, INIT_PRODUCER_ID, END_TXN, ALTER_REASSIGNMENTS = 0, 8, 10, 22, 26, 45
 NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS = 19, 51
@@ -40,7 +37,7 @@ SETTINGS = ['log.flush.interval.messages=%d' % NEVER, 'transaction.state.log.rep
 ROUND_SECONDS = 1.5
 # A client alternates between several ids, so that it rarely has to wait for the markers of its previous transaction.
 IDS_PER_CLIENT = 4
-RECORD = helpers.batch(1, 100)[61:]
+RECORD = batch(1, 100)[61:]
 
 
 def compact(value):
@@ -93,7 +90,7 @@ class Client:
     def transaction(self):
         name, now = next(self.names), int(time.time() * 1000)
         body = struct.pack('>hiqq10sii', 0x10, 0, now, now, self.producers[name], 0, 1) + RECORD
-        batch = struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
+        batch = struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c.crc32c(body)) + body
         size = len(batch) + 1
         produce = frame(PRODUCE, 12, b'\0' + name + struct.pack(
             '>hi4siBB', -1, 60000, b'\2\2t\2', self.index, size & 0x7f | 0x80, size >> 7) + batch + b'\0\0\0')
@@ -157,7 +154,7 @@ def start_clients(broker, count):
 
 
 def compare_cpu(client_count=16, pairs=5, warm_up_operations=150000):
-    clusters = [kind(1, *SETTINGS, 'offsets.topic.replication.factor=1').start() for kind in (kafka.ApacheCluster, Cluster)]
+    clusters = [Cluster(1, *SETTINGS, 'offsets.topic.replication.factor=1', software=kind).start() for kind in (BENCHMARK_KAFKA, THIS_BUILD)]
     sides = [(cluster.broker(1), start_clients(cluster.broker(1), client_count)) for cluster in clusters]
     warm_up(*sides[0], warm_up_operations)
     for label, interval in ('no fsync', NEVER), ('fsync', 1):
@@ -212,8 +209,8 @@ def move_coordinator(cluster, offsets):
 
 
 def compare_load(offsets=1000000, pairs=5):
-    clusters = [kind(2, *SETTINGS, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=2').start()
-                for kind in (kafka.ApacheCluster, Cluster)]
+    clusters = [Cluster(2, *SETTINGS, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=2', software=kind).start()
+                for kind in (BENCHMARK_KAFKA, THIS_BUILD)]
     for cluster in clusters:
         print('committing %d offsets' % offsets, file=sys.stderr)
         commit_offsets(cluster, offsets)
@@ -225,7 +222,6 @@ def compare_load(offsets=1000000, pairs=5):
 
 
 if __name__ == '__main__':
-    if not kafka.JARS or sys.argv[1:2] not in (['cpu'], ['load']):
+    if sys.argv[1:2] not in (['cpu'], ['load']):
         sys.exit(__doc__)
-    kafka.JVM_OPTIONS = kafka.BENCHMARK_JVM_OPTIONS
     (compare_cpu if sys.argv[1] == 'cpu' else compare_load)(*map(int, sys.argv[2:]))

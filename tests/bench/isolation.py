@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures what one busy tenant costs a light client of the same broker.
 
-    tests/bench/isolation [--broker BARNABASD] [--seconds SECONDS] [--set NAME=VALUE]... [ROW...]
+    python3 -m tests.bench.isolation [--broker BARNABASD] [--seconds SECONDS] [--set NAME=VALUE]... [ROW...]
 
 Each row starts a broker with SASL, a small memory budget and otherwise the default settings, so every write is synced. User
 "light" produces 125 small records per second with acks=all, consumes them, and commits its offset. A record's latency runs from
@@ -10,7 +9,7 @@ process that only uses the CPU, and then for as long beside user "tenant", which
 
 The exit status is 1 if a row misses a target, if a request of the light client fails, or if the tenant did not do its work.
 The longest turn is that of the broker's whole life, including the creation of the row's topics. The data is under $TMPDIR
-(default /var/tmp). Requests are encoded from the schemas in APACHE_KAFKA_JARS, by default where tests/interop/run.sh puts them.
+(default /var/tmp). Requests are encoded from the schemas in Kafka's client jar.
 """
 import argparse
 import collections
@@ -30,10 +29,13 @@ import time
 import typing
 
 from tests.bench import broker_helpers as helpers
-from tests.support.cluster import read, wait_for
+from tests.bench.broker_helpers import wait_for
+from tests.support.cluster import read
+from tests.support.kafka_client import text
 from tests.support.metrics_fixture import Endpoint
+from tests.support.programs import BARNABASD
 from tests.support.protocol_codec import load_apis
-from tests.support.record_batch_builder import batch_of
+from tests.support.record_batch_builder import batch, batch_of
 from tests.support.sasl_clients import PLAIN_MODULE, SaslConn
 
 MAX_P99_RATIO, MAX_TURN_MS, RSS_MARGIN_MB = 3, 50, 100
@@ -135,7 +137,7 @@ class ProduceAsNewProducer(Request):
 
 
 def classic_join():
-    subscription = struct.pack('>hi', 0, 200) + b''.join(map(helpers.admin.text, MANY_TOPICS[:200])) + struct.pack('>i', -1)
+    subscription = struct.pack('>hi', 0, 200) + b''.join(map(text, MANY_TOPICS[:200])) + struct.pack('>i', -1)
     return Request('JoinGroup', 5, GroupId='group-' + SERIAL, SessionTimeoutMs=45000, RebalanceTimeoutMs=300000, GroupInstanceId='instance',
                    ProtocolType='consumer', Protocols=[dict(Name=name, Metadata=subscription) for name in ('range', 'cooperative-sticky')])
 
@@ -265,11 +267,11 @@ class LightClient:
         taken = [due_times.popleft()]
         while due_times and due_times[0] <= time.monotonic():  # A producer that has fallen behind sends a batch.
             taken.append(due_times.popleft())
-        batch = helpers.batch(len(taken), 100)
-        result = self.producer.produce('light', {0: batch})[0]
+        records = batch(len(taken), 100)
+        result = self.producer.produce('light', {0: records})[0]
         frame = receive(self.consumer)
         now = time.monotonic()
-        if result != (0, self.offset) or not request.decode(frame)['Responses'][0]['Partitions'][0]['Records'].endswith(batch[-100:]):
+        if result != (0, self.offset) or not request.decode(frame)['Responses'][0]['Partitions'][0]['Records'].endswith(records[-100:]):
             raise RuntimeError('the light client lost record %d; Produce returned error code %d' % (self.offset, result[0]))
         self.offset += len(taken)
         return [now - due for due in taken]
@@ -342,15 +344,14 @@ def measure(name, options, budget_mb, pool):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--broker', default='build/release/broker/barnabasd', type=os.path.abspath)
+    parser.add_argument('--broker', default=BARNABASD, type=os.path.abspath)
     parser.add_argument('--seconds', default=8, type=float)
     parser.add_argument('--set', default=[], action='append', metavar='NAME=VALUE', help='a setting of the broker')
     parser.add_argument('rows', nargs='*', metavar='ROW', help=', '.join(ROWS))
     options = parser.parse_args()
     if unknown := set(options.rows) - set(ROWS):
         parser.error('no row is named %s; the rows are %s' % (', '.join(sorted(unknown)), ', '.join(ROWS)))
-    cache = os.environ.get('BARNABAS_INTEROP_CACHE') or os.environ.get('XDG_CACHE_HOME', os.path.expanduser('~/.cache')) + '/barnabas-interop'
-    APIS.update(load_apis(os.environ.get('APACHE_KAFKA_JARS', cache + '/java/jars')))
+    APIS.update(load_apis())
     resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
     gc.freeze()  # Otherwise the collector's passes over the schemas would appear as latency.
     os.chdir(os.environ.get('TMPDIR', '/var/tmp'))

@@ -1,19 +1,18 @@
-#!/usr/bin/env python3
 """Measures the longest turn of the event loop that a large administrative request causes.
 
-    [BARNABASD=PATH] tests/bench/long_turns [COUNT]
+    [BARNABASD=PATH] python3 -m tests.bench.long_turns [COUNT]
 
 Each request names COUNT (default 10,000) topics, partitions, ACLs or users. It goes to a node that forwards it to the other, which is
 the active controller. A row shows, for each node, the histogram bucket of the longest turn in CPU time. The exit status is 1 if a turn
-exceeds 50 ms or a request fails. The data is under $TMPDIR. Requests are encoded from the schemas in APACHE_KAFKA_JARS.
+exceeds 50 ms or a request fails. The data is under $TMPDIR. Requests are encoded from the schemas in Kafka's client jar.
 """
-import os
 import re
 import struct
 import sys
 import time
 
-from tests.support.cluster import Cluster, wait_for
+from tests.bench.broker_helpers import wait_for
+from tests.support.cluster import Cluster
 from tests.support.kafka_client import Conn
 from tests.support.metrics_fixture import Endpoint, commit
 from tests.support.protocol_codec import load_apis
@@ -81,8 +80,7 @@ def wait_until_idle(nodes):
 
 
 def main():
-    cache = os.environ.get('BARNABAS_INTEROP_CACHE') or os.environ.get('XDG_CACHE_HOME', os.path.expanduser('~/.cache')) + '/barnabas-interop'
-    apis = load_apis(os.environ.get('APACHE_KAFKA_JARS', cache + '/java/jars'))
+    apis = load_apis()
     cluster = Cluster(2, 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
                       'offsets.topic.replication.factor=2', 'controller.quorum.fetch.timeout.ms=20000')
     endpoints = {node: Endpoint() for node in cluster.brokers}

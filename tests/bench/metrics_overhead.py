@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures what metrics add to the CPU time of producing, and how long a scrape holds the event loop.
 
-    tests/bench/metrics_overhead [--baseline OLDER_BARNABASD] [BARNABASD [PAIRS [PARTITIONS]]]
+    python3 -m tests.bench.metrics_overhead [--baseline OLDER_BARNABASD] [BARNABASD [PAIRS [PARTITIONS]]]
 
 Brokers with and without metrics.listener take turns serving 200 produce requests, PAIRS times (default 1,000). Each
 request has one 100-byte record and is not synced. Then a broker with PARTITIONS partitions (default 10,000) is scraped.
@@ -17,12 +16,15 @@ import sys
 import time
 
 from tests.bench import broker_helpers as helpers
-from tests.support.cluster import wait_for
+from tests.bench.broker_helpers import wait_for
+from tests.support.kafka_client import Conn
 from tests.support.metrics_fixture import Endpoint, commit
+from tests.support.programs import BARNABASD
+from tests.support.record_batch_builder import batch
 
 NO_SYNC = 'log.flush.interval.messages=9223372036854775807'
 MAX_RATIO = 1.02
-RECORD = {0: helpers.batch(1, 100)}
+RECORD = {0: batch(1, 100)}
 REQUESTS, PROCESS_PAIRS, SCRAPES, SCRAPE_INTERVAL_SECONDS, TOPIC_PARTITIONS = 200, 10, 10, 15, 100
 
 
@@ -36,7 +38,7 @@ def cpu_seconds(process, action, count):
 
 
 def producer(address):
-    conn = helpers.admin.Conn(address)
+    conn = Conn(address)
     conn.create_topic('t', 1, 1)
     wait_for('a leader', lambda: conn.produce('t', RECORD)[0][0] == 0)
     return lambda: conn.produce('t', RECORD)[0][0] == 0 or sys.exit('a produce request failed')
@@ -60,7 +62,7 @@ def measure_produce(without, with_counting, pairs):
 
 def measure_scrape(binary, partitions):
     endpoint = Endpoint()
-    with helpers.broker(binary, NO_SYNC, endpoint.setting) as (process, address, _), helpers.admin.Conn(address) as conn:
+    with helpers.broker(binary, NO_SYNC, endpoint.setting) as (process, address, _), Conn(address) as conn:
         topics = ['topic-%d' % i for i in range(max(partitions // TOPIC_PARTITIONS, 1))]
         for topic in topics:
             conn.create_topic(topic, TOPIC_PARTITIONS, 1)
@@ -91,7 +93,7 @@ def main():
         _, baseline, *args = args
     if len(args) > 3 or any(arg.startswith('-') for arg in args):
         sys.exit(__doc__)
-    binary, pairs, partitions = args + ['build/release/broker/barnabasd', 1000, 10000][len(args):]
+    binary, pairs, partitions = args + [BARNABASD, 1000, 10000][len(args):]
     cpus = os.sched_getaffinity(0)
     os.sched_setaffinity(0, [max(cpus)])  # The placement of threads affects the cost more than metrics do.
     if baseline:

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures the restore of a tiered topic, and the requests that keep its description current, on an S3 server on loopback.
 
-    tests/bench/restore [BUILD_DIR [PAIRS [PARTITIONS [SEGMENTS [NODES]]]]]    default: 3 pairs, 100 partitions, 10,000 segments, 3 nodes
+    python3 -m tests.bench.restore [BUILD_DIR [PAIRS [PARTITIONS [SEGMENTS [NODES]]]]]    default: 3 pairs, 100 partitions, 10,000 segments, 3 nodes
 
 A cluster tiers two topics with SEGMENTS segments each, of 10 kB and of 100 kB, and is destroyed. A relay counts its
 requests to the store; the first descriptions of a topic are counted separately. New clusters then restore one topic
@@ -27,9 +26,12 @@ import sys
 import threading
 import time
 
+from tests.bench.broker_helpers import wait_for
 from tests.bench.suite import systems
-from tests.bench.suite.systems import Conn, batch, wait_for
 from tests.support import s3_server
+from tests.support.kafka_client import Conn
+from tests.support.programs import BUILD
+from tests.support.record_batch_builder import batch
 
 os.environ.setdefault('TMPDIR', '/var/tmp')  # /tmp is often in memory.
 RECORDS_PER_SEGMENT, PERIOD_SECONDS, SOURCE = 10, 2, 'source/'
@@ -158,7 +160,7 @@ class Benchmark:
 def main():
     if '--help' in sys.argv or len(sys.argv) > 6:
         sys.exit(__doc__)
-    build, pairs, *sizes = sys.argv[1:] + ['build/release', 3, 100, 10000, 3][len(sys.argv) - 1:]
+    build, pairs, *sizes = sys.argv[1:] + [str(BUILD), 3, 100, 10000, 3][len(sys.argv) - 1:]
     with s3_server.S3Server() as s3:
         print('%s partitions, %s segments and %s nodes on %s, %d cores' % (*sizes, s3.kind, len(os.sched_getaffinity(0))), flush=True)
         sys.exit(0 if all(Benchmark(build, s3, *map(int, sizes)).run(int(pairs))) else 1)

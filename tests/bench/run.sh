@@ -3,14 +3,14 @@
 set -eu
 cd "$(dirname "$0")/../.."
 . conf/debian_packages.sh
-. tests/interop/kafka_jars.sh
+export BARNABAS_BUILD=$PWD/build/release
 
 if [ "${1:-}" = faults ]; then
     shift
     packages_need $PACKAGES_BUILD $PACKAGES_TEST iproute2
     cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
     cmake --build --preset release --target barnabasd network_fault_injector
-    TMPDIR=${TMPDIR:-/var/tmp} exec python3 -B tests/bench/failover/faults.py "$@"
+    TMPDIR=${TMPDIR:-/var/tmp} exec python3 -B -m tests.bench.failover.faults "$@"
 fi
 
 package=suite targets='barnabasd' baselines='--baseline=e036bfd --sync-baseline=048d64cc' output=build/bench
@@ -20,11 +20,11 @@ if [ "${1:-}" = scale ]; then
 fi
 
 case " $* " in
-*' -h '* | *' --help '*) exec python3 -B tests/bench/$package --help ;;
+*' -h '* | *' --help '*) exec python3 -B -m tests.bench.$package --help ;;
 *' --no-kafka '*) ;;
 *)
     { command -v javac && command -v mvn; } >/dev/null || packages_need openjdk-17-jdk-headless maven
-    download_kafka_jars
+    python3 -B -m tests.support.downloads kafka >/dev/null
     ;;
 esac
 packages_need $PACKAGES_BUILD $PACKAGES_TEST python3-matplotlib
@@ -45,4 +45,4 @@ if [[ " $*" != *' --baseline'[\ =]* ]]; then
     done
 fi
 # Debian installs matplotlib for its own interpreter only. /tmp is often in memory, where fsync costs nothing.
-TMPDIR=${TMPDIR:-/var/tmp} APACHE_KAFKA_JARS=$CACHE/java/jars exec /usr/bin/python3 -B tests/bench/$package --output $output "$@"
+TMPDIR=${TMPDIR:-/var/tmp} exec /usr/bin/python3 -B -m tests.bench.$package --output $output "$@"

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures what the scrubber adds to produce latency, and how much is copied to repair one batch.
 
-    tests/bench/scrub_and_repair [BUILD_DIR [PAIRS [MEGABYTES]]]
+    python3 -m tests.bench.scrub_and_repair [BUILD_DIR [PAIRS [MEGABYTES]]]
 
 scrubber  One broker with default settings, which syncs every write, holds a quarter of MEGABYTES (default 2,000).
           librdkafka produces 1,500 records of 1 KB at 500 per second to the same partition, with the scrubber
@@ -20,9 +19,13 @@ import subprocess
 import sys
 import time
 
+from tests.bench.broker_helpers import wait_for
 from tests.bench.suite import systems
-from tests.bench.suite.systems import Conn, batch, read, text, wait_for
 from tests.bench.suite.workloads import NO_LINGER, percentile
+from tests.support.cluster import read
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BUILD
+from tests.support.record_batch_builder import batch
 
 os.environ.setdefault('TMPDIR', '/var/tmp')  # /tmp is often in memory.
 RATE_SETTING = 'log.scrubber.io.max.bytes.per.second'
@@ -116,7 +119,7 @@ def measure_repair(binary, megabytes):
 def main():
     if len(sys.argv) > 4 or '--help' in sys.argv:
         sys.exit(__doc__)
-    build, pairs, megabytes = sys.argv[1:] + ['build/release', 20, 2000][len(sys.argv) - 1:]
+    build, pairs, megabytes = sys.argv[1:] + [str(BUILD), 20, 2000][len(sys.argv) - 1:]
     if int(pairs) < 2:
         sys.exit('PAIRS must be at least 2')
     systems.PROGRAMS = build + '/tests/bench/suite'

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures the rebuild of a lost broker at 20 MB/s, beside a manual reassignment at that rate.
 
-    tests/bench/self_healing [BUILD_DIR [PAIRS [PARTITIONS [MEGABYTES]]]]
+    python3 -m tests.bench.self_healing [PAIRS [PARTITIONS [MEGABYTES]]]
 
 Each run starts six brokers in three racks, with PARTITIONS (default 1,000) and MEGABYTES on each broker (default 240).
 librdkafka produces 300 small records per second to all partitions. Broker 6 is killed, and its replicas are recreated on
@@ -22,17 +21,14 @@ import sys
 import threading
 import time
 
-from tests.integration.test_reassign import reassigning_topics
+from tests.support.admin_requests import reassigning_topics
 from tests.support.metrics_fixture import Endpoint
 from tests.support.rack_cluster_fixture import FILLER, RATE_SETTING, TOPIC, RackCluster
 
-if len(sys.argv) > 5 or '--help' in sys.argv:
+if len(sys.argv) > 4 or '--help' in sys.argv:
     sys.exit(__doc__)
-BUILD, *SIZES = sys.argv[1:] + ['build/release', 3, 1000, 240][len(sys.argv) - 1:]
-PAIRS, PARTITIONS, MEGABYTES = map(int, SIZES)
+PAIRS, PARTITIONS, MEGABYTES = map(int, sys.argv[1:] + [3, 1000, 240][len(sys.argv) - 1:])
 os.environ.setdefault('TMPDIR', '/var/tmp')  # /tmp is often in memory.
-os.environ.update(BARNABASD=BUILD + '/broker/barnabasd', BARNABAS=BUILD + '/console/barnabas',
-                  HISTORY_PRODUCER=BUILD + '/tests/integration/history_producer')
 LIMIT = 20 * 10 ** 6
 DELAY_SECONDS = 3  # The failover is over before the moves start.
 Run = collections.namedtuple('Run', 'copied_ratio limit_share p99_ms')

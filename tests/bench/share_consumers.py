@@ -1,24 +1,25 @@
-#!/usr/bin/env python3
 """Compares the CPU time per acknowledged record of Barnabas and Apache Kafka, with share consumers on one partition.
 
-    tests/bench/share_consumers [CONSUMERS [PAIRS [WARM_UP_ROUNDS]]]
+    python3 -m tests.bench.share_consumers [CONSUMERS [PAIRS [WARM_UP_ROUNDS]]]
 
 In each round, a new group of 20 consumers reads a backlog of 100 MB, in batches of 16 kB as the Java producer writes them.
 The consumers send what the Java client sends by default: each ShareFetch asks for 500 records and accepts the previous ones.
 They send no heartbeats. There are rows for two record sizes, without fsync and with an fsync before each acknowledgement.
 
-The brokers take turns, and the figures are medians. Kafka's JIT compiler threads are not counted. APACHE_KAFKA_JARS is Kafka's
-jar directory, and BARNABASD selects the binary. Use an idle machine.
+The brokers take turns, and the figures are medians. Kafka's JIT compiler threads are not counted.
+BARNABASD selects the binary. Use an idle machine.
 """
 import itertools
 import select
 import sys
 
 from tests.bench import broker_helpers as helpers
-from tests.support import apache_kafka_fixture as kafka
-from tests.support.cluster import Cluster, wait_for
+from tests.bench.broker_helpers import BENCHMARK_KAFKA, wait_for
+from tests.support.cluster import Cluster
 from tests.support.kafka_client import Conn
 from tests.support.protocol_codec import load_apis
+from tests.support.record_batch_builder import batch
+from tests.support.software import CLUSTER_ID, THIS_BUILD
 
 NEVER = 2 ** 63 - 1
 SETTINGS = ['log.flush.interval.messages=%d' % NEVER, 'share.coordinator.state.topic.num.partitions=1',
@@ -65,18 +66,18 @@ def consume(client, group, member, topic_id):
 
 class Side:
     def __init__(self, apis, kind):
-        self.apis, self.cluster = apis, kind(1, *SETTINGS).start()
+        self.apis, self.cluster = apis, Cluster(1, *SETTINGS, software=kind).start()
         self.broker = self.cluster.broker(1)
         self.admin = Client(apis, self.broker.address)
         self.topics = {size: self.fill_topic(size) for size in RECORD_SIZES}
         wait_for('the share coordinator', lambda: self.admin.call(
-            'FindCoordinator', 6, KeyType=2, CoordinatorKeys=['g:%s:0' % kafka.CLUSTER_ID])['Coordinators'][0]['ErrorCode'] == 0)
+            'FindCoordinator', 6, KeyType=2, CoordinatorKeys=['g:%s:0' % CLUSTER_ID])['Coordinators'][0]['ErrorCode'] == 0)
 
     def fill_topic(self, record_bytes):
-        name, batch = 't%d' % record_bytes, helpers.batch(BATCH_BYTES // record_bytes, record_bytes)
+        name, records = 't%d' % record_bytes, batch(BATCH_BYTES // record_bytes, record_bytes)
         assert self.admin.conn.create_topic(name, 1, 1) == 0
         for _ in range(BACKLOG_BYTES // BATCH_BYTES):
-            wait_for('a record batch', lambda: self.admin.conn.produce(name, {0: batch})[0][0] == 0)
+            wait_for('a record batch', lambda: self.admin.conn.produce(name, {0: records})[0][0] == 0)
         return self.admin.call('Metadata', 12, Topics=[dict(Name=name)])['Topics'][0]['TopicId']
 
     def measure(self, consumer_count, record_bytes):
@@ -98,8 +99,8 @@ class Side:
 
 
 def compare(consumer_count=20, pairs=5, warm_up_rounds=40):
-    apis = load_apis(kafka.JARS)
-    sides = [Side(apis, kind) for kind in (kafka.ApacheCluster, Cluster)]
+    apis = load_apis()
+    sides = [Side(apis, kind) for kind in (BENCHMARK_KAFKA, THIS_BUILD)]
     for i in range(warm_up_rounds):  # The cost should have stopped falling.
         cost = sides[0].measure(consumer_count, RECORD_SIZES[0])
         print('warming up Kafka: round %d of %d, %.0f ns per record' % (i + 1, warm_up_rounds, cost), file=sys.stderr)
@@ -114,7 +115,6 @@ def compare(consumer_count=20, pairs=5, warm_up_rounds=40):
 
 
 if __name__ == '__main__':
-    if not kafka.JARS or not all(argument.isdigit() for argument in sys.argv[1:]):
+    if not all(argument.isdigit() for argument in sys.argv[1:]):
         sys.exit(__doc__)
-    kafka.JVM_OPTIONS = kafka.BENCHMARK_JVM_OPTIONS
     compare(*map(int, sys.argv[1:]))

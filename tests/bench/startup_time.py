@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures the time from starting barnabasd to its first Metadata response, and its idle memory.
 
-    tests/bench/startup_time [BARNABASD [RUNS]]      default build/release/broker/barnabasd, 20 runs
+    python3 -m tests.bench.startup_time [BARNABASD [RUNS]]      default build/release/broker/barnabasd, 20 runs
 
 Each run starts the broker on an empty directory ("new") and then on the same directory ("reused"). RSS is
 sampled two seconds after the response.
@@ -11,12 +10,13 @@ import shutil
 import socket
 import statistics
 import struct
-import subprocess
 import sys
 import tempfile
 import time
 
-from tests.bench import broker_helpers as helpers
+from tests.support.cluster import Broker
+from tests.support.programs import BARNABASD
+from tests.support.software import Barnabas
 
 
 def metadata(port):
@@ -37,12 +37,11 @@ def metadata(port):
 
 
 def measure_start(binary, data):
-    port = helpers.free_port()
+    node = Broker(software=Barnabas(binary), data_dir=data)
     begin = time.perf_counter()
-    process = subprocess.Popen([binary, '--data-dir', data, '--set', 'listeners=PLAINTEXT://127.0.0.1:%d' % port],
-                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    process = node.start(wait=False).process
     try:
-        while not metadata(port):
+        while not metadata(node.port):
             if process.poll() is not None or time.perf_counter() - begin > 30:
                 sys.exit('barnabasd did not start')
             time.sleep(0.0005)
@@ -54,15 +53,15 @@ def measure_start(binary, data):
             fields = stat.read().rsplit(')', 1)[1].split()
         cpu_ms = (int(fields[11]) + int(fields[12])) * 1000 / os.sysconf('SC_CLK_TCK')
     finally:
-        process.terminate()
-        code = process.wait(30)
+        code = node.stop(30)
+        node.close()
     if code != 0:
         sys.exit('barnabasd exited with status %d' % code)
     return took_ms, rss_kb / 1024, cpu_ms
 
 
 def main():
-    binary = sys.argv[1] if len(sys.argv) > 1 else 'build/release/broker/barnabasd'
+    binary = sys.argv[1] if len(sys.argv) > 1 else BARNABASD
     runs = int(sys.argv[2]) if len(sys.argv) > 2 else 20
     rows = {'new': [], 'reused': []}
     for _ in range(runs):

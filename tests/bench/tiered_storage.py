@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures reads from tiered storage, and the replacement of a broker, on an S3 server on loopback.
 
-    tests/bench/tiered_storage [BUILD_DIR [PAIRS [MEGABYTES [PART...]]]]      default: 5 pairs, 4,000 MB, both parts
+    python3 -m tests.bench.tiered_storage [BUILD_DIR [PAIRS [MEGABYTES [PART...]]]]      default: 5 pairs, 4,000 MB, both parts
 
 read     One broker has a quarter of MEGABYTES in remote storage. curl downloads the objects one after another, and a
          consumer then reads the same bytes with Fetch requests of 1 MiB. The target applies to the bare consumer, which
@@ -26,10 +25,14 @@ import subprocess
 import sys
 import time
 
+from tests.bench.broker_helpers import wait_for
 from tests.bench.suite import systems
-from tests.bench.suite.systems import Conn, batch, read, text, wait_for
 from tests.bench.suite.workloads import NO_LINGER, percentile
 from tests.support import s3_server
+from tests.support.cluster import read
+from tests.support.kafka_client import Conn, text
+from tests.support.programs import BUILD
+from tests.support.record_batch_builder import batch
 
 os.environ.setdefault('TMPDIR', '/var/tmp')  # /tmp is often in memory.
 RECORDS_PER_BATCH, RECORD_BYTES = 250, 1000
@@ -212,7 +215,7 @@ def measure_replacement(binary, s3, runs, megabytes):
 
 def main():
     parts = {'read': measure_reads, 'replace': measure_replacement}
-    build, pairs, megabytes = sys.argv[1:4] + ['build/release', 5, 4000][len(sys.argv) - 1:]
+    build, pairs, megabytes = sys.argv[1:4] + [str(BUILD), 5, 4000][len(sys.argv) - 1:]
     if '--help' in sys.argv or not set(sys.argv[4:]) <= set(parts):
         sys.exit(__doc__)
     systems.PROGRAMS = build + '/tests/bench/suite'

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Compares the broker CPU time that Barnabas and Apache Kafka spend per GB produced and fetched over TLS.
 
-    APACHE_KAFKA_JARS=DIR tests/bench/tls_cpu [PAIRS [MEGABYTES [CIPHER_SUITE]]]
+    python3 -m tests.bench.tls_cpu [PAIRS [MEGABYTES [CIPHER_SUITE]]]
 
 kcat produces 1 KB records to one partition and reads them back from the page cache. Both brokers use the same cipher
 suite and Kafka's default flush setting. They take turns, after three rounds that warm up the JVM. The figures are medians.
@@ -13,8 +12,11 @@ import sys
 import tempfile
 
 from tests.bench import broker_helpers as helpers
-from tests.support import apache_kafka_fixture as kafka, certificates
-from tests.support.cluster import Cluster, wait_for
+from tests.bench.broker_helpers import BENCHMARK_KAFKA, wait_for
+from tests.support import certificates
+from tests.support.cluster import Cluster
+from tests.support.kafka_client import Conn
+from tests.support.software import THIS_BUILD
 
 WARM_UP_ROUNDS = 3
 
@@ -23,7 +25,7 @@ def measure(broker, ca, topic, path, megabytes):
     """Returns the CPU seconds per GB for producing and for fetching."""
     usage = helpers.Usage(broker.process.pid)
     costs = []
-    with helpers.admin.Conn(broker.address, tls=ca.context()) as conn:
+    with Conn(broker.address, tls=ca.context()) as conn:
         assert conn.create_topic(topic, 1, 1) == 0
         wait_for('the topic', lambda: conn.leaders(topic))
         for args in (['-P', '-l', path], ['-C', '-c', str(megabytes * 1000), '-f', '', '-X', 'queued.min.messages=10000000',
@@ -36,13 +38,12 @@ def measure(broker, ca, topic, path, megabytes):
 
 
 def main(pairs=5, megabytes=300, cipher_suite='TLS_AES_256_GCM_SHA384'):
-    kafka.JVM_OPTIONS = kafka.BENCHMARK_JVM_OPTIONS
     ca = certificates.Authority()
     settings = ca.settings(ca.issue()) + [
         'listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT', 'ssl.cipher.suites=' + cipher_suite,
         'log.flush.interval.messages=9223372036854775807', 'log.segment.delete.delay.ms=100', 'log.initial.task.delay.ms=0',
         'deleted.topic.retention.ms=0']
-    clusters = [kind(1, *settings).start() for kind in (kafka.ApacheCluster, Cluster)]
+    clusters = [Cluster(1, *settings, software=kind).start() for kind in (BENCHMARK_KAFKA, THIS_BUILD)]
     rounds = []
     with tempfile.NamedTemporaryFile() as file:
         for _ in range(int(megabytes)):
@@ -60,6 +61,6 @@ def main(pairs=5, megabytes=300, cipher_suite='TLS_AES_256_GCM_SHA384'):
 
 
 if __name__ == '__main__':
-    if not kafka.JARS or len(sys.argv) > 4:
+    if len(sys.argv) > 4:
         sys.exit(__doc__)
     main(*sys.argv[1:])

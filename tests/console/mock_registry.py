@@ -1,7 +1,7 @@
 """A schema registry that replays what Karapace 6.2.0 and Apicurio 2.3.1 were seen to do. Each branch on `is_apicurio` is an
 observed difference between these versions. Deleting schemas is omitted, because the console never does it.
 
-The only rule of compatibility is that a field keeps its type. tests/interop/run.sh runs the same cases against real Apicurio.
+The only rule of compatibility is that a field keeps its type. test_registry.py runs the same cases against real Apicurio.
 """
 import http.server
 import json

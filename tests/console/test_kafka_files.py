@@ -1,6 +1,6 @@
 """The files of Kafka's tools: reassignment, election and delete-records JSON, and the offsets CSV.
 
-The formats are those of Kafka 4.4.0; tests/interop/console_files.py exchanges them with its tools.
+The formats are those of Kafka 4.4.0; tests/interop/test_console_files.py exchanges them with its tools.
 """
 import json
 import os

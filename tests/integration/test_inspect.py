@@ -1,6 +1,6 @@
 """barnabasd verify and barnabasd dump-log, on the files of a real node.
 
-The expected lines of dump-log are those of kafka-dump-log 4.4.0. tests/interop/run.sh compares the two programs in full.
+The expected lines of dump-log are those of kafka-dump-log 4.4.0. tests/interop/test_one_broker.py compares the two programs in full.
 """
 import glob
 import os

@@ -1,20 +1,14 @@
-"""A real Kafka Connect worker with the connectors of conf/demo/connectors, and a client of its REST API.
-
-JARS is the directory of Apache Kafka's jars (kafka_jars.sh).
-"""
-import functools
+"""A real Kafka Connect worker with the connectors of conf/demo/connectors, and a client of its REST API."""
 import http.client
 import json
-import os
-import subprocess
-import tempfile
 import time
 from pathlib import Path
 
-from tests.support.apache_kafka_fixture import JVM_OPTIONS
 from tests.support.cluster import Broker
+from tests.support.java import compiled, java
+from tests.support.programs import ROOT
+from tests.support.software import Kafka
 
-ROOT = Path(__file__).resolve().parents[2]
 CONNECTORS = ROOT / 'conf/demo/connectors'
 
 
@@ -76,41 +70,36 @@ class Api:
         self.await_states(name, 'STOPPED')
 
 
-@functools.cache
-def compile_connectors():
-    classes = tempfile.TemporaryDirectory(prefix='barnabas-connectors.')
-    subprocess.run(['javac', *('-J' + option for option in JVM_OPTIONS), '-proc:none', '-cp', os.environ['JARS'] + '/*', '-d', classes.name,
-                    *CONNECTORS.glob('*.java')], check=True)
-    return classes
+class Connect(Kafka):
+    """The software of a Worker."""
+    start_timeout_s, poll_interval_s = 300, 0.2
+
+    def command(self, node):
+        properties = Path(node.root, 'worker.properties')
+        properties.write_text((CONNECTORS / 'worker.properties').read_text() + '\n'.join(node.settings))
+        return java('-Dshop.archive=%s' % node.archive, 'org.apache.kafka.connect.cli.ConnectDistributed', properties,
+                    class_path=[compiled(CONNECTORS), CONNECTORS], log_level='warn')
+
+    def needs_format(self, node):
+        return False
+
+    def is_ready(self, node):
+        try:
+            return node.api.send('GET', '/health')[0] == 200
+        except ConnectionError:
+            return False
 
 
 class Worker(Broker):
     """A distributed worker. Workers with the same brokers form one cluster. Settings have the form KEY=VALUE."""
 
     def __init__(self, bootstrap, *settings):
-        super().__init__()
+        super().__init__(software=Connect())
         self.api = Api('http://' + self.address)
         self.settings = ['bootstrap.servers=' + bootstrap, 'listeners=' + self.api.url, 'config.providers=file',
                          'config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider', *settings]
         self.archive = Path(self.root, 'archive')
         self.archive.touch()
-
-    def arguments(self):
-        properties = Path(self.root, 'worker.properties')
-        properties.write_text((CONNECTORS / 'worker.properties').read_text() + '\n'.join(self.settings))
-        return ['java', *JVM_OPTIONS, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-Dshop.archive=%s' % self.archive,
-                '-cp', '%s:%s:%s/*' % (compile_connectors().name, CONNECTORS, os.environ['JARS']),
-                'org.apache.kafka.connect.cli.ConnectDistributed', properties]
-
-    def is_healthy(self):
-        assert self.process.poll() is None, 'the worker exited:\n' + self.log()[-4000:]
-        try:
-            return self.api.send('GET', '/health')[0] == 200
-        except ConnectionError:
-            return False
-
-    def wait_ready(self, seconds=300):
-        await_value(self.is_healthy, True, seconds)
 
     def archived(self, sink):
         """Returns the offsets of the records that a sink has received on this worker, in order."""

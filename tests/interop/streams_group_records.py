@@ -1,11 +1,7 @@
-"""The streams groups of data_dir_compatibility.py: each broker must load the records that the other wrote."""
-import os
-import types
-
-from tests.interop.differential.broker_fixtures import Connection
+"""The streams groups of test_data_dir_compatibility.py: each broker must load the records that the other wrote."""
 from tests.interop.differential.compare_responses import compare
+from tests.interop.mixed_cluster import call
 from tests.support.cluster import wait_for
-from tests.support.protocol_codec import load_apis
 
 SETTINGS = ('group.streams.initial.rebalance.delay.ms=0', 'group.streams.assignment.interval.ms=0', 'group.streams.num.standby.replicas=1',
             'group.streams.session.timeout.ms=3600000', 'group.streams.max.session.timeout.ms=3600000')
@@ -18,17 +14,14 @@ COORDINATOR_ERRORS = 14, 15, 16
 
 class StreamsGroups:
     def __init__(self, broker):
-        self.node, self.port = types.SimpleNamespace(apis=load_apis(os.environ['JARS'])), broker.port
+        self.broker = broker
         self.described = {}
         self.call('CreateTopics', 7, Topics=[dict(Name=name, NumPartitions=4, ReplicationFactor=1) for name in ('tasks', 'tasks-log')],
                   TimeoutMs=30000)
         self.call('FindCoordinator', 0, Key='any')
 
     def call(self, api, version, **body):
-        connection = Connection(self.node, self.port)
-        with connection.socket:
-            connection.send(api, version, body)
-            return connection.receive()
+        return call(self.broker, api, version, **body)
 
     def heartbeat(self, group, member, epoch, **fields):
         def attempt():

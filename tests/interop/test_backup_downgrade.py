@@ -1,31 +1,29 @@
-#!/usr/bin/env python3
 """Tests the ways back after backups, restores, a held deleted topic and an undeleted one, with policies stored.
 
-    backup_downgrade.py kafka             to Apache Kafka with Aiven's plug-in (run.sh sets the environment)
-    backup_downgrade.py COMMIT|PROGRAM    to an older barnabasd
-
-The node goes back once from the metadata log and once from a snapshot. It serves and extends every topic, and then
+The node goes back to Apache Kafka with Aiven's plug-in, or to an older barnabasd. It serves and extends every topic, and then
 comes forward again.
 """
 import json
-import os
 import struct
 import subprocess
-import sys
-import tempfile
 import threading
 from pathlib import Path
 
-from tests.integration.rolling_upgrade import build_commit
+import pytest
+
 from tests.interop.differential.tiered_fixture import PLUGIN, Store, local_segments
-from tests.interop.self_healing import TIMEOUT_S, Node
+from tests.interop.mixed_cluster import SwitchedNode
 from tests.support.backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, free_ports
 from tests.support.kafka_client import Conn
-from tests.support.programs import BARNABAS, BARNABASD
+from tests.support.programs import BARNABAS
 from tests.support.retrying_client import Client, one_topic
+from tests.support.software import THIS_BUILD
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
 
 RECORDS = 20
+TIMEOUT_S = 300
 POLICY_VIOLATION = 44
 # An older barnabasd does not know these settings.
 NEW_SETTINGS = ['remote.backup.target.min.ms=100', 'remote.backup.interval.ms=200']
@@ -40,7 +38,7 @@ TENANT_LOGIN = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.mechanism=PLAIN', 
 
 
 class BackedUpCluster(Cluster):
-    broker_type = Node
+    broker_type = SwitchedNode
     console_options = ('--timeout', '60')
 
     def __init__(self, *settings):
@@ -53,11 +51,11 @@ class BackedUpCluster(Cluster):
         self.common_settings = [setting + (',TENANT://' + self.tenant_address) * setting.startswith('listeners=')
                                 for setting in self.node.settings] + TENANT_LISTENER
         self.records, self.end_offsets = {}, {}
-        self.run(BARNABASD)
+        self.run(THIS_BUILD)
 
-    def run(self, program):
-        self.node.program = program
-        self.node.settings = self.common_settings + NEW_SETTINGS * (program == BARNABASD)
+    def run(self, software):
+        self.node.software = software
+        self.node.settings = self.common_settings + NEW_SETTINGS * (software == THIS_BUILD)
         self.node.start()
         self.client = Client({self.node.node_id: self.node.address}, threading.Event(), threading.Event())
 
@@ -107,7 +105,16 @@ class BackedUpCluster(Cluster):
         return list(Path(self.node.data).glob('held-0*'))
 
 
-def go_back_and_forward(program, store_settings, from_snapshot):
+def directory_settings(root):
+    return ['remote.log.storage.system.enable=true', 'rsm.config.storage.root=' + root,
+            'rsm.config.storage.backend.class=%sstorage.filesystem.FileSystemStorage' % PLUGIN,
+            'remote.log.manager.task.interval.ms=200', 'log.retention.check.interval.ms=200',
+            *('rlmm.config.remote.log.metadata.topic.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr'))]
+
+
+@pytest.mark.parametrize('from_snapshot', [False, True], ids=['log', 'snapshot'])
+def test_go_back_and_forward(other_software, from_snapshot, tmp_path):
+    store_settings = Store().settings if other_software.is_kafka else directory_settings(str(tmp_path))
     cluster = BackedUpCluster(*store_settings, *['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
     with Conn(cluster.bootstrap) as conn:
         for topic, configs in TOPICS.items():
@@ -136,7 +143,7 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     for topic in '__consumer_offsets', '__transaction_state':
         assert any(b'owner' in path.read_bytes() for path in Path(cluster.node.data).glob(topic + '-0/*.log')), topic
 
-    cluster.run(program)
+    cluster.run(other_software)
     transaction.end(True)  # This retry succeeds only if the record with the held marker was loaded.
     for topic in cluster.records:
         cluster.write(topic)
@@ -149,8 +156,8 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     cluster.until('the held data is erased', lambda: not cluster.held_directories(), TIMEOUT_S)
     cluster.stop()
 
-    cluster.run(BARNABASD)
-    if program == 'kafka':  # Its snapshots omit the topic configs that it does not know.
+    cluster.run(THIS_BUILD)
+    if other_software.is_kafka:  # Its snapshots omit the topic configs that it does not know.
         cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
     cluster.restore('table', 'after-coming-forward')
     cluster.check_tenant(b'forward')
@@ -160,26 +167,3 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     cluster.check_records()
     cluster.stop()
     cluster.close()
-    print('went back to %s from %s, and forward again' % (program, 'a snapshot' if from_snapshot else 'the log'), flush=True)
-
-
-def directory_settings(root):
-    return ['remote.log.storage.system.enable=true', 'rsm.config.storage.root=' + root,
-            'rsm.config.storage.backend.class=%sstorage.filesystem.FileSystemStorage' % PLUGIN,
-            'remote.log.manager.task.interval.ms=200', 'log.retention.check.interval.ms=200',
-            *('rlmm.config.remote.log.metadata.topic.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr'))]
-
-
-def main(program):
-    if program != 'kafka' and not os.path.isfile(program):
-        program = build_commit(program)
-    for from_snapshot in False, True:
-        with tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
-            settings = Store(os.environ['JARS']).settings if program == 'kafka' else directory_settings(root)
-            go_back_and_forward(program, settings, from_snapshot)
-
-
-if __name__ == '__main__':
-    if len(sys.argv) != 2 or sys.argv[1].startswith('-'):
-        sys.exit(__doc__)
-    main(sys.argv[1])

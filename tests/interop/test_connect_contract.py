@@ -2,8 +2,12 @@
 import unittest
 import urllib.parse
 
+import pytest
+
 from tests.interop.connect_fixture import Api, Worker, await_value, start_broker
 from tests.support.mock_connect import BROKEN, INSERT_FIELD, ROOT_CAUSE, SINK, SOURCE, VERSION, MockConnect
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 PARTITION = {'database': 'database-0', 'table': 'table-0'}
 SINK_CONFIG = {'connector.class': SINK, 'topics': 'input'}
@@ -16,13 +20,11 @@ class Contract:
         self.addCleanup(self.api.send, 'DELETE', self.path)
 
     def same(self, found, expected):
-        with self.subTest():
-            self.assertEqual(found, expected)
+        self.assertEqual(found, expected)
 
     def expect(self, status, method, path, body=None):
         found, reply = self.api.send(method, path, body)
-        with self.subTest(request=(method, path, body)):
-            self.assertEqual(found, status, str(reply)[:500])
+        self.assertEqual(found, status, (method, path, body, str(reply)[:500]))
         return reply
 
     def await_states(self, *states):
@@ -175,7 +177,3 @@ class Real(Contract, unittest.TestCase):
         broker = start_broker()
         broker.kcat('-P', '-t', 'input', data=b'record\n')
         cls.api = Worker(broker.address).start().api
-
-
-if __name__ == '__main__':
-    unittest.main()

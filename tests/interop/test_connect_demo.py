@@ -6,9 +6,14 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import pytest
+
 from tests.integration.test_readme_commands import create_checkout
-from tests.interop.connect_fixture import ROOT, await_value
+from tests.interop.connect_fixture import await_value
+from tests.support.programs import ROOT
 from tests.support.tmux_driver import Terminal
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 
 def processes_in(folder):
@@ -43,10 +48,10 @@ def follow_suggestions(terminal, work):
     run(check, 1, 'NOT compatible')
 
 
-with tempfile.TemporaryDirectory(prefix='barnabas-connect.') as folder:
-    work = Path(folder)
+def test_demo(cleanup):
+    work = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix='barnabas-connect.')))
     create_checkout(work)
-    (work / 'tests/interop').symlink_to(ROOT / 'tests/interop')
+    (work / 'tests/support').symlink_to(ROOT / 'tests/support')
     (work / 'tmp').mkdir()
     terminal = Terminal(shlex.join([f'PATH={work}/bin:' + os.environ['PATH'], f'TMPDIR={work}/tmp', 'sh', '-c',
                                     f'{work}/conf/demo.sh --connect; echo The demo exited with $?; read line']), 200, 60)
@@ -56,4 +61,3 @@ with tempfile.TemporaryDirectory(prefix='barnabas-connect.') as folder:
         terminal.close()
         await_value(lambda: processes_in(work), [])
     assert not os.listdir(work / 'tmp'), os.listdir(work / 'tmp')
-print('ok')

@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 """Gives each console command and its Kafka tool the same input, valid or mistaken, and compares what they did.
-
-    compare_commands_with_kafka_tools.py [SUBJECT...]
 
 Each side gets its own copy of the topic, group or user, and Kafka's tools read the state afterwards. The sides must agree on
 success and on that state, unless the case states an intended difference. Then the views are compared through a slow network.
-The environment is that of compare_console_with_kafka_tools.py.
 """
 import datetime
 import itertools
@@ -15,18 +11,24 @@ import re
 import shlex
 import socket
 import subprocess
-import sys
 import threading
 import time
 
-from tests.interop import compare_console_with_kafka_tools as views
-from tests.interop.compare_console_with_kafka_tools import Cluster, Tools, apache_kafka_fixture
-from tests.interop.voter_changes import Node, voters
-from tests.support.cluster import free_ports, view_command
+import pytest
+
+from tests.interop import test_console_views as views
+from tests.interop.test_voter_changes import Node, voters
+from tests.support.cluster import Cluster, free_ports, view_command
+from tests.support.java import Tools
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
+
+SOFTWARE = THIS_BUILD
 CLASSES = {'topics': 'TopicCommand', 'configs': 'ConfigCommand', 'groups': 'consumer.group.ConsumerGroupCommand', 'acls': 'AclCommand',
            'offsets': 'GetOffsetShell', 'elect': 'LeaderElectionCommand', 'reassign': 'reassign.ReassignPartitionsCommand',
            'delete-records': 'DeleteRecordsCommand', 'features': 'FeatureCommand', 'quorum': 'MetadataQuorumCommand',
@@ -37,9 +39,6 @@ TOOL_ERROR = re.compile(r'^Error|Exception|\terror: |could not be deleted|^Reque
 # A zone other than UTC shows whether a time is read in the same zone as Kafka's tools read it.
 ZONE, ZONE_OFFSET = 'IST-5:30', datetime.timedelta(hours=5, minutes=30)
 HOUR_MS = 3600000
-# Each partition of a filled topic has one record for each of the last ten hours, at half past.
-NOW_MS = int(time.time()) * 1000
-TIMESTAMPS = [NOW_MS - hours * HOUR_MS - HOUR_MS // 2 for hours in range(9, -1, -1)]
 STATUSES = {0: True, 1: False, 2: False, 3: 'outcome unknown'}
 REFUSES, ACCEPTS = 'only the tool succeeds', 'only the console succeeds'
 
@@ -84,7 +83,10 @@ class Sides:
     def __init__(self, servers, tools):
         self.servers, self.tools = servers, tools
         self.numbers = itertools.count()
-        self.count, self.differences = 0, []
+        self.differences = []
+        # Each partition of a filled topic has one record for each of the last ten hours, at half past.
+        self.now_ms = int(time.time()) * 1000
+        self.timestamps = [self.now_ms - hours * HOUR_MS - HOUR_MS // 2 for hours in range(9, -1, -1)]
 
     def console(self, line, *more, data=''):
         return subprocess.run([BARNABAS, '-b', self.servers.bootstrap, '--timeout', '60', *shlex.split(line), *more], input=data,
@@ -126,7 +128,6 @@ class Sides:
     def compare(self, setup, observe, *cases):
         """Each case is (console command, tool command) and optionally REFUSES or ACCEPTS."""
         for console_line, tool_line, *intended in cases:
-            self.count += 1
             # Brokers apply a change a little after it is acknowledged, so a difference must survive a slower attempt.
             for pause_s in 0, 1.5:
                 ours = self.run_side(console_line, True, setup, observe, pause_s)
@@ -138,7 +139,6 @@ class Sides:
                     console_line, intended, *ours[:2], ours[2][-500:].strip(), *theirs[:2], theirs[2][:400].strip()))
 
     def same(self, label, ours, theirs):
-        self.count += 1
         if ours != theirs:
             self.differ('%s\n  console: %r\n  tool: %r' % (label, ours, theirs))
 
@@ -151,11 +151,11 @@ class Sides:
         self.must('offsets --topic ' + name)
 
     def fill(self, name):
-        """Creates a topic whose two partitions have a record at each of TIMESTAMPS."""
+        """Creates a topic whose two partitions have a record at each of `timestamps`."""
         self.create(name)
         for partition in 0, 1:
             conn = Conn(self.servers.broker(partition + 1).address)
-            for ms in TIMESTAMPS:
+            for ms in self.timestamps:
                 self.servers.until('the append', lambda: conn.produce(name, {partition: batch_of([b'x'], timestamp_ms=ms)})[partition][0] == 0)
             conn.sock.close()
 
@@ -237,9 +237,9 @@ def compare_resets(s):
 
     def case(ours, theirs, *intended, scope='history'):
         return 'group reset @ %s %s' % (ours, scope), 'groups --reset-offsets --execute --group @ --topic %s %s' % (scope, theirs), *intended
-    at = TIMESTAMPS[6]
+    at = s.timestamps[6]
     times = (iso(at), iso(at + 1), iso(at, suffix='Z'), iso(at, ZONE_OFFSET, '+05:30'),
-             iso(at, datetime.timedelta(hours=-8), '-08'), iso(0), iso(NOW_MS), iso(NOW_MS + 48 * HOUR_MS), '2026-02-30T00:00:00.000',
+             iso(at, datetime.timedelta(hours=-8), '-08'), iso(0), iso(s.now_ms), iso(s.now_ms + 48 * HOUR_MS), '2026-02-30T00:00:00.000',
              '2026-01-01T24:00:00.000', '2026-01-01T00:00:00.000+25:00', 'yesterday')
     basic = [case('earliest', '--to-earliest'), case('latest', '--to-latest'), case('3', '--to-offset 3'), case('PT3H', '--by-duration PT3H'),
              case('latest', '--to-latest', scope='history:1')]
@@ -265,11 +265,11 @@ def compare_resets(s):
 
 def compare_records(s):
     s.fill('timed')
-    for ms in TIMESTAMPS[0] - 1, TIMESTAMPS[4], TIMESTAMPS[4] + 1, TIMESTAMPS[-1], TIMESTAMPS[-1] + 1, NOW_MS + HOUR_MS:
+    for ms in s.timestamps[0] - 1, s.timestamps[4], s.timestamps[4] + 1, s.timestamps[-1], s.timestamps[-1] + 1, s.now_ms + HOUR_MS:
         done = s.console('topic consume timed-0 --format json --from ' + iso(ms))
         found = re.findall(r'^timed:0:(\d+)$', s.must('offsets --topic-partitions timed:0 --time %d' % ms), re.M)
         s.same('topic consume --from ' + iso(ms), (done.returncode, [json.loads(line)['offset'] for line in done.stdout.splitlines()]),
-               (0, list(range(int(found[0]), len(TIMESTAMPS))) if found else []))
+               (0, list(range(int(found[0]), len(s.timestamps))) if found else []))
     s.create('typed', '1')
     lines = 'a:1\n:no key\nb:with:separator\nc:\nü:ö\n'
     s.same('topic produce', s.console('topic produce typed --key-separator :', data=lines).returncode, 0)
@@ -388,7 +388,7 @@ def compare_truncation(s):
         s.fill(name)
         s.must('configs --alter --topic %s --add-config cleanup.policy=compact' % name)
     s.compare(s.fill, s.log_starts, *(case(offset, {0: offset}) for offset in (0, 4, 10, 11, -2)), case('latest', {0: -1}),
-              case('', {0: -1, 1: -1}, '@'), case('3h', {0: 7, 1: 7}, '@'), case(iso(NOW_MS + HOUR_MS), {0: -1}), case(4, {7: 4}, '@-7'))
+              case('', {0: -1, 1: -1}, '@'), case('3h', {0: 7, 1: 7}, '@'), case(iso(s.now_ms + HOUR_MS), {0: -1}), case(4, {7: 4}, '@-7'))
     s.compare(fill_compacted, s.log_starts, case(4, {0: 4}))
 
 
@@ -493,16 +493,16 @@ def compare_slow_views(s):
     s.servers.proxies[1].delay_s = 0
 
 
-SUBJECTS = {function.__name__[len('compare_'):]: function for function in (
+SUBJECTS = (
     compare_slow_views, compare_topics, compare_configs, compare_resets, compare_records, compare_quotas, compare_security,
     compare_partitions, compare_truncation, compare_group_configs_and_loggers, compare_features, compare_voters, compare_lists,
-    compare_throttled_requests)}
+    compare_throttled_requests)
 
 
 def start_cluster():
-    servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster)(
+    servers = Cluster(
         3, *views.SETTINGS, 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
-        'auto.create.topics.enable=false', 'transaction.state.log.num.partitions=2')
+        'auto.create.topics.enable=false', 'transaction.state.log.num.partitions=2', software=SOFTWARE)
     servers.proxies = [DelayingProxy(broker.port) for broker in servers.brokers]
     for broker, proxy in zip(servers.brokers, servers.proxies):
         broker.settings.append('advertised.listeners=PLAINTEXT://%s,CONTROLLER://%s' % (proxy.address, broker.controller_address))
@@ -511,17 +511,17 @@ def start_cluster():
     return servers.start()
 
 
-def main():
-    sides = Sides(start_cluster(), Tools())
-    for name in sys.argv[1:] or SUBJECTS:
-        before, began = sides.count, time.monotonic()
-        SUBJECTS[name](sides)
-        print('%s: %d cases, %.0f s' % (name, sides.count - before, time.monotonic() - began), flush=True)
-    sides.tools.close()
-    sides.servers.close()
-    assert not sides.differences, '%d differences' % len(sides.differences)
+@pytest.fixture(scope='module')
+def sides():
+    with Tools() as tools:
+        yield Sides(start_cluster(), tools)
 
 
-if __name__ == '__main__':
-    main()
-    print('OK')
+@pytest.mark.parametrize('compare', SUBJECTS)
+def test_same_effect(sides, compare):
+    sides.differences.clear()
+    compare(sides)
+    assert not sides.differences, '\n'.join(sides.differences)
+
+
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

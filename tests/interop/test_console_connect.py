@@ -10,10 +10,14 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tests.interop.connect_fixture import Worker, await_value, start_broker
 from tests.support.mock_connect import BROKEN, SINK, SOURCE
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 SECRETS = {'connection.password': 'SECRET1', 'unlock.phrase': 'SECRET2',
            'transforms': 's', 'transforms.s.type': 'shop.Sign', 'transforms.s.salt': 'SECRET3'}
@@ -183,7 +187,3 @@ class Console(unittest.TestCase):
         await_value(lambda: self.api.offsets(self.name), [None])
         self.api.stop(self.name)
         self.assertIn('cannot reach', self.shell('connector reset-offsets NAME', 1))
-
-
-if __name__ == '__main__':
-    unittest.main()

@@ -1,20 +1,26 @@
-#!/usr/bin/env python3
-"""Passes files in both directions between the console and Kafka's tools. The environment is that of
-compare_console_with_kafka_tools.py.
-"""
+"""Passes files in both directions between the console and Kafka's tools."""
 import json
-import unittest
 
+import pytest
+
+from tests.console import test_kafka_files
 from tests.console.test_kafka_files import Fixture, entry
-from tests.interop.compare_console_with_kafka_tools import Tools
+from tests.support.java import Tools
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
 
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
+
+SOFTWARE = THIS_BUILD
 REASSIGN, GROUPS = 'reassign.ReassignPartitionsCommand', 'consumer.group.ConsumerGroupCommand'
 
 
 class Exchange(Fixture):
     @classmethod
     def setUpClass(cls):
-        super().setUpClass()
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(test_kafka_files, 'SOFTWARE', SOFTWARE)
+            super().setUpClass()
         cls.tools = Tools()
         cls.addClassCleanup(cls.tools.close)
 
@@ -105,5 +111,4 @@ class Exchange(Fixture):
         self.expect(leaders, [3, 3, None])
 
 
-if __name__ == '__main__':
-    unittest.main()
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

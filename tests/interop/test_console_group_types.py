@@ -1,29 +1,23 @@
-#!/usr/bin/env python3
 """Tests the console with share and streams groups, and compares it with kafka-share-groups.sh and kafka-streams-groups.sh.
 
-    console_group_types.py barnabas|kafka
-
-The members are hand-built heartbeats, because the Java client leaves a streams group that cannot become ready. run.sh sets the environment.
+The members are hand-built heartbeats, because the Java client leaves a streams group that cannot become ready.
 """
 import json
 import os
 import re
 import shlex
-import socket
-import struct
 import subprocess
-import sys
 import uuid
 from pathlib import Path
 
-from tests.interop.three_broker_compatibility import Tools
-from tests.support.apache_kafka_fixture import ApacheCluster
+import pytest
+
 from tests.support.cluster import Cluster, wait_for
 from tests.support.programs import BARNABAS
-from tests.support.protocol_codec import load_apis
+from tests.support.software import KAFKA, THIS_BUILD
 
-os.environ['APACHE_KAFKA_JARS'] = os.environ['JARS']
-APIS = load_apis(os.environ['JARS'])
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
+
 TOOLS = {'kafka-share-groups.sh': 'consumer.group.ShareGroupCommand', 'kafka-streams-groups.sh': 'streams.StreamsGroupCommand'}
 SETTINGS = ('offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1',
             'share.coordinator.state.topic.replication.factor=1', 'share.coordinator.state.topic.min.isr=1',
@@ -44,11 +38,8 @@ class Member:
         wait_for('the member joins', self.heartbeat)
 
     def request(self, name, version, **body):
-        host, port = self.cluster.bootstrap.split(':')
-        frame = APIS[name].encode_request(version, 1, 'member', body)
-        with socket.create_connection((host, int(port)), 60) as conn, conn.makefile('rb') as stream:
-            conn.sendall(struct.pack('>i', len(frame)) + frame)
-            return APIS[name].decode_response(version, 1, stream.read(*struct.unpack('>i', stream.read(4))))
+        with self.cluster.broker(1).connect(client_id='member') as conn:
+            return conn.call(name, version, **body)
 
     def heartbeat(self, **more):
         response = self.request(self.api, 1, **self.identity, MemberEpoch=self.epoch, **self.tasks, **(self.join if self.epoch == 0 else more))
@@ -62,9 +53,9 @@ class Member:
         assert self.heartbeat()
 
 
-class Test:
-    def __init__(self, cluster):
-        self.cluster, self.tools, self.members = cluster, Tools(), []
+class Scenario:
+    def __init__(self, cluster, tools):
+        self.cluster, self.tools, self.members = cluster, tools, []
 
     def console(self, line, status=0):
         done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', *shlex.split(line)], capture_output=True, text=True,
@@ -161,19 +152,11 @@ class Test:
         assert self.group('app') is None
 
 
-def main(broker=''):
-    if broker not in ('barnabas', 'kafka'):
-        sys.exit(__doc__)
-    cluster = (ApacheCluster if broker == 'kafka' else Cluster)(1, *SETTINGS).start()
-    test = Test(cluster)
-    test.console('topic create orders 2')
+@pytest.mark.parametrize('software', [THIS_BUILD, KAFKA], ids=['barnabas', 'kafka'])
+def test_share_and_streams_groups(tools, software):
+    scenario = Scenario(Cluster(1, *SETTINGS, software=software).start(), tools)
+    scenario.console('topic create orders 2')
     for partition in range(2):
-        test.console('topic produce orders-%d a b c d e' % partition)
-    test.share_group()
-    test.streams_group()
-    test.tools.close()
-    cluster.close()
-
-
-if __name__ == '__main__':
-    main(*sys.argv[1:2])
+        scenario.console('topic produce orders-%d a b c d e' % partition)
+    scenario.share_group()
+    scenario.streams_group()

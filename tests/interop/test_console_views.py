@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Compares the console's JSON with the output of Kafka's tools on an idle cluster: first with all brokers up, then
 with one stopped and a reassignment to it pending.
-
-It needs BARNABAS and the environment variables of three_broker_compatibility.py. Set APACHE_KAFKA_JARS to use Kafka brokers.
 """
 import json
 import os
@@ -10,10 +7,18 @@ import re
 import subprocess
 import time
 
-from tests.integration.test_reassign import reassign
-from tests.interop.three_broker_compatibility import HERE, Cluster, Tools, java, stop_all
-from tests.support import apache_kafka_fixture
+import pytest
 
+from tests.interop.mixed_cluster import stop_all
+from tests.support.admin_requests import reassign
+from tests.support.cluster import Cluster
+from tests.support.java import java
+from tests.support.software import KAFKA, THIS_BUILD
+from tests.support.variants import Variant
+
+pytestmark = pytest.mark.interop
+
+SOFTWARE = THIS_BUILD
 # Disable no-op metadata records and leader rebalancing, so that the cluster state stays constant.
 SETTINGS = ['default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.num.partitions=2', 'offsets.topic.replication.factor=3',
             'auto.leader.rebalance.enable=false', 'broker.session.timeout.ms=6000', 'metadata.max.idle.interval.ms=0',
@@ -313,10 +318,11 @@ def populate(servers, tools):
     subprocess.run(reading + ['-G', 'left', '-c', '5', 'orders'], check=True, capture_output=True)
     consumers = [subprocess.Popen(reading + ['-X', 'client.id=' + name, '-G', 'readers', 'orders', 'pairs'], stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL) for name in ('one', 'two')]
-    if apache_kafka_fixture.JARS:  # On Apache Kafka, also start a KIP-848 consumer. Auto-commit is off to keep the cluster idle.
+    if SOFTWARE.is_kafka:  # On Apache Kafka, also start a KIP-848 consumer. Auto-commit is off to keep the cluster idle.
         tools('modern', 'consumer.group.ConsumerGroupCommand', *at, '--reset-offsets', '--group', 'modern', '--topic', 'orders', '--to-latest', '--execute')
-        consumers.append(java('off', 'org.apache.kafka.tools.consumer.ConsoleConsumer', *at, '--topic', 'orders', '--group', 'modern', '--command-property',
-                              'group.protocol=consumer', '--command-property', 'enable.auto.commit=false', stdout=subprocess.DEVNULL))
+        command = java('org.apache.kafka.tools.consumer.ConsoleConsumer', *at, '--topic', 'orders', '--group', 'modern', '--command-property',
+                       'group.protocol=consumer', '--command-property', 'enable.auto.commit=false', log_level='off')
+        consumers.append(subprocess.Popen(command, stdout=subprocess.DEVNULL))
     return consumers
 
 
@@ -328,14 +334,13 @@ def groups_caught_up(servers, members):
                for name, count in members.items())
 
 
-def main():
-    servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster)(3, *SETTINGS)
+def test_views_match_the_tools(tools):
+    servers = Cluster(3, *SETTINGS, software=SOFTWARE)
     for broker in servers.brokers:
         broker.settings.append('broker.rack=floor-%d' % broker.node_id)
     servers.start()
-    tools = Tools()
     consumers = populate(servers, tools)
-    members = {'left': 0, 'readers': 2, **({'modern': 1} if apache_kafka_fixture.JARS else {})}
+    members = {'left': 0, 'readers': 2, **({'modern': 1} if SOFTWARE.is_kafka else {})}
     try:
         servers.until('the groups catch up', lambda: groups_caught_up(servers, members))
         differences = compare('all brokers up', servers, tools)
@@ -350,13 +355,10 @@ def main():
             consumer.kill()
             consumer.wait()
     assert not differences, '\n'.join(differences)
-    tools.close()
-    if apache_kafka_fixture.JARS:
+    if SOFTWARE.is_kafka:
         servers.close()
     else:
         stop_all(servers)
 
 
-if __name__ == '__main__':
-    main()
-    print('OK')
+kafka = Variant('long', 'manual', SOFTWARE=KAFKA)

@@ -1,22 +1,24 @@
-#!/usr/bin/env python3
 """Moves a group of Java and librdkafka consumers from the classic to the consumer protocol (KIP-848) and back, under traffic.
 
-With --kafka, the coordinator also moves to an Apache Kafka broker and back while the group has members of both protocols, so
-that each kind of broker loads the other's records, before and after compaction. run.sh sets the environment.
+In the long variant, the coordinator also moves to an Apache Kafka broker and back while the group has members of both protocols, so
+that each kind of broker loads the other's records, before and after compaction.
 """
-import atexit
 import collections
 import glob
 import json
 import re
 import subprocess
-import sys
 import threading
 
-from confluent_kafka import Consumer, Producer
+import pytest
 
-from tests.interop.mixed_transactions import CLUSTER_ID, KAFKA, move_leader
-from tests.interop.three_broker_compatibility import Apache, Cluster, Tools, cluster_fixture, java, stop_all
+from tests.interop.mixed_cluster import KAFKA_ID, kafka_node, move_leader, stop_all
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.downloads import confluent_kafka
+from tests.support.java import java
+from tests.support.software import CLUSTER_ID
+
+pytestmark = pytest.mark.interop
 
 PARTITIONS = 8
 TIMEOUT_S = 120
@@ -27,12 +29,17 @@ SETTINGS = ['offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=
 class Client(threading.Thread):
     """A client that runs until it is closed. A consumer adds each (partition, offset) that it reads to `received`."""
     received = []
+    started = []
 
     def __init__(self, address, protocol=None, **options):
         super().__init__(daemon=True)
         self.address, self.protocol, self.options = address, protocol, options
         self.closing = threading.Event()
+        self.started.append(self)
         self.start()
+
+    def abort(self):
+        self.closing.set()
 
     def close(self):
         assert self.is_alive(), '%s has failed' % type(self).__name__
@@ -44,7 +51,7 @@ class Traffic(Client):
     rounds = 0
 
     def run(self):
-        producer = Producer({'bootstrap.servers': self.address, 'enable.idempotence': True, 'log_level': 2})
+        producer = confluent_kafka.Producer({'bootstrap.servers': self.address, 'enable.idempotence': True, 'log_level': 2})
         while not self.closing.wait(0.05):
             for partition in range(PARTITIONS):
                 producer.produce('orders', str(self.rounds), partition=partition)
@@ -55,9 +62,9 @@ class Traffic(Client):
 class Librdkafka(Client):
     def run(self):
         classic = {'partition.assignment.strategy': 'range', 'heartbeat.interval.ms': 200} if self.protocol == 'classic' else {}
-        consumer = Consumer({'bootstrap.servers': self.address, 'group.id': 'g', 'group.protocol': self.protocol, 'log_level': 2,
-                             'auto.offset.reset': 'earliest',
-                             'auto.commit.interval.ms': 200, **classic})
+        consumer = confluent_kafka.Consumer({'bootstrap.servers': self.address, 'group.id': 'g', 'group.protocol': self.protocol, 'log_level': 2,
+                                             'auto.offset.reset': 'earliest',
+                                             'auto.commit.interval.ms': 200, **classic})
         consumer.subscribe([self.options.get('topic', 'orders')])
         while not self.closing.is_set():
             message = consumer.poll(0.1)
@@ -68,15 +75,19 @@ class Librdkafka(Client):
 
 class Java(Client):
     def __init__(self, address, protocol):
-        self.process = java('off', 'org.apache.kafka.tools.VerifiableConsumer', '--bootstrap-server', address, '--topic', 'orders',
-                            '--group-id', 'g', '--group-protocol', protocol, '--verbose', stdout=subprocess.PIPE, text=True)
-        atexit.register(self.process.kill)
+        command = java('org.apache.kafka.tools.VerifiableConsumer', '--bootstrap-server', address, '--topic', 'orders',
+                       '--group-id', 'g', '--group-protocol', protocol, '--verbose', log_level='off')
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         super().__init__(address, protocol)
 
     def run(self):
         for event in map(json.loads, self.process.stdout):
             if event['name'] == 'record_data':
                 self.received.append((event['partition'], event['offset']))
+
+    def abort(self):
+        self.process.kill()
+        self.process.wait()
 
     def close(self):
         assert self.process.poll() is None, 'the Java consumer has failed'
@@ -85,10 +96,10 @@ class Java(Client):
 
 
 class Scenario:
-    def __init__(self):
+    def __init__(self, tools):
         self.servers = Cluster(1, 'cluster.id=' + CLUSTER_ID, *SETTINGS).start()
         self.address = self.servers.bootstrap
-        self.tools, self.at = Tools(), ['--bootstrap-server', self.address]
+        self.tools, self.at = tools, ['--bootstrap-server', self.address]
         self.group_tool = ['consumer.group.ConsumerGroupCommand', *self.at, '--timeout', '30000', '--group', 'g']
         self.tools('Created topic', 'TopicCommand', *self.at, '--create', '--topic', 'orders', '--partitions', str(PARTITIONS))
         self.configure('groups', 'g', 'consumer.heartbeat.interval.ms=200,consumer.assignment.interval.ms=0')
@@ -100,7 +111,7 @@ class Scenario:
 
     def await_records(self):
         produced = {(partition, offset) for partition in range(PARTITIONS) for offset in range(self.traffic.rounds)}
-        cluster_fixture.wait_for('every record is consumed', lambda: produced <= set(Client.received), TIMEOUT_S)
+        wait_for('every record is consumed', lambda: produced <= set(Client.received), TIMEOUT_S)
 
     def await_stable(self, kind, members):
         """Waits until the group has rebalanced and caught up. Returns the members with their epochs and partitions."""
@@ -115,17 +126,15 @@ class Scenario:
         """Waits until the cleaner has passed the current end of __consumer_offsets."""
         end = int(self.tools(r':0:\d', 'GetOffsetShell', *self.at, '--topic', '__consumer_offsets').split(':')[-1])
         self.configure('topics', '__consumer_offsets', 'segment.ms=500,min.cleanable.dirty.ratio=0,delete.retention.ms=0')
-        cluster_fixture.wait_for('the log is compacted', lambda: any(
+        wait_for('the log is compacted', lambda: any(
             int(offset) > end for directory in directories for path in glob.glob(directory + '/cleaner-offset-checkpoint')
-            for offset in re.findall(r'__consumer_offsets 0 (\d+)', cluster_fixture.read(path))), TIMEOUT_S)
+            for offset in re.findall(r'__consumer_offsets 0 (\d+)', read(path))), TIMEOUT_S)
 
     def alternate_with_kafka(self, members):
         broker, = self.servers.brokers
-        apache = Apache(KAFKA, CLUSTER_ID, self.tools, 'process.roles=broker', 'listeners=LISTENER', *SETTINGS,
-                        'controller.quorum.voters=1@' + broker.controller_address)
-        apache.start()
+        apache = kafka_node(KAFKA_ID, 'broker', *SETTINGS, 'controller.quorum.voters=' + self.servers.voters).start()
         for compacted in False, True:
-            for coordinator, directories in (KAFKA, apache.data), (1, [broker.data]):
+            for coordinator, directories in (KAFKA_ID, [apache.data, *apache.more_dirs]), (1, [broker.data]):
                 before = self.await_stable('Consumer', members)
                 if compacted:
                     self.compact(directories)
@@ -162,11 +171,16 @@ class Scenario:
         self.tools.until('Empty', *self.group_tool, '--describe', '--state')
         self.tools(r'orders\s+0\s+0', *self.group_tool, '--reset-offsets', '--all-topics', '--to-earliest', '--execute')
         self.tools('was successful', *self.group_tool, '--delete')
-        self.tools.close()
         stop_all(self.servers)
         counts = collections.Counter(Client.received)
         print('OK: %d records, none lost, %d read again after a rebalance' % (len(counts), counts.total() - len(counts)))
 
 
-if __name__ == '__main__':
-    Scenario().run('--kafka' in sys.argv)
+@pytest.mark.parametrize('with_kafka', [False, pytest.param(True, marks=[pytest.mark.long, pytest.mark.timeout(1800)])], ids=['barnabas', 'mixed'])
+def test_group_changes_protocol(tools, with_kafka):
+    Client.received.clear()
+    try:
+        Scenario(tools).run(with_kafka)
+    finally:
+        while Client.started:
+            Client.started.pop().abort()

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Combines crashes with damage to a file or an object, on three nodes with transactions, compaction, a share group and tiering on S3.
 
 One intact copy of every record always remains, so no record may be lost or repeated, and no aborted or deleted one may appear.
-ROUNDS sets the number of rounds. SEED repeats the choice of faults; the contents of the files depend on timing.
+The variable SEED repeats the choice of faults; the contents of the files depend on timing.
 """
 import collections
 import contextlib
@@ -11,22 +10,24 @@ import itertools
 import os
 import random
 import subprocess
-import sys
 import threading
+
+import pytest
 
 from tests.support.cluster import Cluster, LineCounter, read
 from tests.support.damage_fixture import files_of
-from tests.support.programs import need
+from tests.support.programs import TRANSACTION_PRODUCER
 from tests.support.retrying_client import Client
-from tests.support.s3_server import S3Server, ServerMissing
+from tests.support.s3_server import S3Server
 from tests.support.share_consumer import ShareConsumer
+from tests.support.variants import LONG_SEED
+
+pytestmark = [pytest.mark.long, pytest.mark.damage, pytest.mark.needs('kcat')]
 
 FILES = ['ledger-0/*.log', 'ledger-0/*.log', 'ledger-0/*.snapshot', 'ledger-0/*.txn*', 'ledger-0/*index', '*-0/leader-epoch-checkpoint',
          'table-0/*.log', '__transaction_state-0/*.log', '__share_group_state-0/*.log', '__remote_log_metadata-0/*.log', '*-offset-checkpoint']
 OBJECTS = ['.log', '.log', '.indexes', '.rsm-manifest']
-ROUNDS = int(os.environ.get('ROUNDS', len(FILES + OBJECTS)))
-SEED = int(os.environ.get('SEED', 1))
-TRANSACTION_PRODUCER = os.environ.get('TRANSACTION_PRODUCER', 'build/release/tests/integration/transaction_producer')
+ROUNDS = 300
 RECORDS_PER_TRANSACTION, ABORT_EVERY = 5, 3
 KEYS, WRITES_PER_ROUND = 100, 60
 SETTINGS = ['remote.log.storage.system.enable=true', 'remote.log.manager.task.interval.ms=200', 'remote.log.manager.task.retry.backoff.max.ms=1000',
@@ -42,7 +43,7 @@ def base_offset(path):
 
 class Scenario:
     def __init__(self, cluster, s3, cleanup):
-        self.cluster, self.s3, self.random = cluster, s3, random.Random(SEED)
+        self.cluster, self.s3, self.random = cluster, s3, random.Random(LONG_SEED)
         for command in ('topic create ledger 1 3 remote.storage.enable=true internal.segment.bytes=2048 index.interval.bytes=256',
                         'topic create table 1 3 cleanup.policy=compact internal.segment.bytes=1024 min.cleanable.dirty.ratio=0.01 delete.retention.ms=2000',
                         'group alter-config workers share.auto.offset.reset=earliest share.isolation.level=read_committed'):
@@ -175,18 +176,9 @@ class Scenario:
         print('%d rounds, %d committed and %d aborted records' % (ROUNDS, len(self.ledger), len(aborted)))
 
 
-def main():
-    need('kcat')
-    try:
-        server = S3Server()
-    except ServerMissing as error:
-        print('SKIPPED: %s' % error)
-        sys.exit(77)
-    with server as s3, contextlib.ExitStack() as cleanup:
+def test_crashes_with_damage():
+    print('SEED=%d' % LONG_SEED)
+    with S3Server() as s3, contextlib.ExitStack() as cleanup:
         cluster = Cluster(3, *('%s=%s' % pair for pair in s3.settings().items()), *SETTINGS)
         cleanup.callback(cluster.close)
         Scenario(cluster.start(), s3, cleanup).run()
-
-
-if __name__ == '__main__':
-    main()

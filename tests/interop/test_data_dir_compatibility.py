@@ -1,10 +1,7 @@
-#!/usr/bin/env python3
 """Runs barnabasd and Apache Kafka alternately on the same data directory, including the metadata log.
 
 Each broker must serve everything that the other wrote, after a clean shutdown and after kill -9: a plain topic,
 a compacted topic, transactional records and offset commits, and streams groups.
-
-It needs the same environment variables as three_broker_compatibility.py.
 """
 import os
 import re
@@ -12,9 +9,16 @@ import struct
 import subprocess
 import time
 
-from tests.interop import streams_group_records, three_broker_compatibility
-from tests.interop.three_broker_compatibility import cluster_fixture, create
+import pytest
+
+from tests.interop import streams_group_records
+from tests.interop.mixed_cluster import kafka_in_place_of
+from tests.support.admin_requests import create
+from tests.support.cluster import Cluster
+from tests.support.downloads import INTEROP, python_command
 from tests.support.kafka_client import Conn, text
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 KEYS = 60
 IN_TRANSACTION = 50  # Records per transaction in python/transactional_producer.py.
@@ -27,25 +31,6 @@ TXN_OFFSET_COMMIT, DELETE_GROUPS = 28, 42
 # COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR and CONCURRENT_TRANSACTIONS.
 RETRIABLE = 14, 15, 16, 51
 UNSTABLE_OFFSET_COMMIT = 88
-
-
-class Kafka(three_broker_compatibility.Apache):
-    """Apache Kafka with the node id, listeners and data directory of a Barnabas broker."""
-
-    def __init__(self, broker):
-        self.node_id, self.process, self.starts = broker.node_id, None, 0
-        self.address, self.data, self.root = broker.address, [broker.data], broker.root
-        self.settings = os.path.join(self.root, 'server.properties')
-        config = dict(word.split('=', 1) for word in broker.settings)
-        config['log.dirs'] = broker.data
-        config['listener.security.protocol.map'] = 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT'
-        config['group.initial.rebalance.delay.ms'] = '200'
-        config['offsets.topic.replication.factor'] = '1'
-        config['transaction.state.log.replication.factor'] = config['transaction.state.log.min.isr'] = '1'
-        config['transaction.state.log.num.partitions'] = '1'
-        with open(self.settings, 'w') as file:
-            file.write(''.join('%s=%s\n' % item for item in config.items()))
-        cluster_fixture.LIVE.append(self)
 
 
 def numbers(first, count):
@@ -80,9 +65,8 @@ class Workload:
 
     def transact(self, count):
         """Writes `count` transactions to the topic `transacted` and aborts every second one."""
-        program = os.path.join(three_broker_compatibility.HERE, 'python', 'transactional_producer.py')
-        subprocess.run([os.path.join(os.environ['CACHE'], 'python', 'bin', 'python'), '-B', program, self.broker.address,
-                        'transacted', str(self.transactions), str(count)], check=True, timeout=120)
+        command = python_command(INTEROP / 'python/transactional_producer.py', self.broker.address, 'transacted', self.transactions, count)
+        subprocess.run(command, check=True, timeout=120)
         self.transactions += count
 
     def read_transacted(self):
@@ -195,8 +179,8 @@ def wait_for_compaction(broker, size):
         time.sleep(0.1)
 
 
-def main():
-    servers = cluster_fixture.Cluster(1, *COMMON, *streams_group_records.SETTINGS).start()
+def test_brokers_take_turns():
+    servers = Cluster(1, *COMMON, *streams_group_records.SETTINGS).start()
     broker = servers.brokers[0]
     assert create(broker, 'plain', configs=PLAIN) == 0
     assert create(broker, 'compact', configs=COMPACT) == 0
@@ -209,7 +193,7 @@ def main():
     before = workload.read()
     assert before < workload.compacted // 2
     assert broker.stop() == 0, broker.log()
-    kafka = Kafka(broker)
+    kafka = kafka_in_place_of(broker)
     offsets = TransactionalOffsets(broker)
     for end in ('clean', 'killed'):
         kafka.start()
@@ -250,7 +234,3 @@ def main():
     workload.read()
     assert broker.stop() == 0, broker.log()
     kafka.close()
-
-
-if __name__ == '__main__':
-    main()

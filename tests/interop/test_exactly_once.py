@@ -1,30 +1,28 @@
-#!/usr/bin/env python3
 """Checks the output of exactly-once applications on three brokers, while the applications and the brokers are killed.
-
-    exactly_once.py [java] [librdkafka] [streams] [streams-group] [flink]
 
 The Java loop uses transaction.version 2 and the consumer group protocol, and librdkafka uses the two original protocols.
 `streams` uses a classic group, and `streams-group` the streams protocol.
 Every application reads the numbers in the topic `input`. Its name is also its output topic, its group and the prefix of its
 transactional ids. Before a targeted kill, each application is paused at a moment when the brokers show that it has uncommitted
-output. Further kills at arbitrary moments can also interrupt commits. run.sh or flink/run.sh sets the environment.
+output. Further kills at arbitrary moments can also interrupt commits.
 """
 import collections
 import contextlib
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 
-from confluent_kafka import Producer
+import pytest
 
-from tests.interop.differential.broker_fixtures import Connection
-from tests.interop.three_broker_compatibility import HERE, JAVA, Cluster, java_command, stop_and_check
-from tests.support.cluster import read, wait_for
+from tests.interop.mixed_cluster import call, stop_and_check
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.downloads import INTEROP, confluent_kafka, maven_jars, python_command
+from tests.support.java import JVM_OPTIONS, compiled, java_client
 from tests.support.kafka_client import Conn
-from tests.support.protocol_codec import load_apis
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 PARTITIONS = 3
 TIMEOUT_S = 240
@@ -51,21 +49,24 @@ def check_running_sums(records, count):
 
 
 def streams_command(protocol):
-    return lambda *args: [*java_command('error'), '-Djava.io.tmpdir=.', 'ExactlyOnceStreams', *args, protocol]
+    return lambda *args: java_client('-Djava.io.tmpdir=.', 'ExactlyOnceStreams', *args, protocol, log_level='error')
+
+
+def flink_command(*args):
+    jars = maven_jars('flink')
+    return ['java', *JVM_OPTIONS, '-Xmx1g', '-Djava.io.tmpdir=.', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
+            '-cp', '%s:%s/*' % (compiled(INTEROP / 'flink', jars), jars), 'ExactlyOnceFlink', *args]
 
 
 APPLICATIONS = {
-    'java': (lambda *args: [*java_command('error'), 'ExactlyOnceLoop', *args], check_doubled),
-    'librdkafka': (lambda *args: [sys.executable, HERE + '/python/exactly_once_loop.py', *args], check_doubled),
+    'java': (lambda *args: java_client('ExactlyOnceLoop', *args, log_level='error'), check_doubled),
+    'librdkafka': (lambda *args: python_command(INTEROP / 'python/exactly_once_loop.py', *args), check_doubled),
     'streams': (streams_command('classic'), check_running_sums),
     'streams-group': (streams_command('streams'), check_running_sums),
-    'flink': (lambda *args: [*JAVA, '-Xmx1g', '-Djava.io.tmpdir=.', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-                             '-cp', os.environ['FLINK_CLASSPATH'], 'ExactlyOnceFlink', *args], check_running_sums)}
+    'flink': (flink_command, check_running_sums)}
 
 
 class InspectedCluster(Cluster):
-    apis = load_apis(os.environ['JARS'])
-
     def running(self):
         return {broker.node_id: broker for broker in self.brokers if broker.process.poll() is None}
 
@@ -77,20 +78,14 @@ class InspectedCluster(Cluster):
         with self.connect() as conn:
             return wait_for('a leader of ' + topic, lambda: self.running().get(conn.leaders(topic).get((topic, 0))), TIMEOUT_S)
 
-    def call(self, broker, api, version, **body):
-        connection = Connection(self, broker.port)
-        with connection.socket:
-            connection.send(api, version, body)
-            return connection.receive()
-
     def is_in_sync(self):
         with self.connect() as conn:
             return all(len(isr) == 3 for _, isr in conn.partitions().values())
 
     def open_transactions(self, topic):
         """Returns {(producer id, first offset)} for the undecided transactions that have records in partition 0."""
-        partition = self.call(self.leader(topic), 'DescribeProducers', 0, Topics=[dict(Name=topic, PartitionIndexes=[0])])
-        listed = self.call(self.leader('__transaction_state'), 'ListTransactions', 0, StateFilters=['Ongoing'])
+        partition = call(self.leader(topic), 'DescribeProducers', 0, Topics=[dict(Name=topic, PartitionIndexes=[0])])
+        listed = call(self.leader('__transaction_state'), 'ListTransactions', 0, StateFilters=['Ongoing'])
         ongoing = {state['ProducerId'] for state in listed['TransactionStates']}
         return {(producer['ProducerId'], producer['CurrentTxnStartOffset'])
                 for producer in partition['Topics'][0]['Partitions'][0]['ActiveProducers']
@@ -98,8 +93,8 @@ class InspectedCluster(Cluster):
 
     def committed_count(self, group):
         """Returns the number of input records that the group has committed."""
-        response = self.call(self.leader('__consumer_offsets'), 'OffsetFetch', 2, GroupId=group,
-                             Topics=[dict(Name='input', PartitionIndexes=list(range(PARTITIONS)))])
+        response = call(self.leader('__consumer_offsets'), 'OffsetFetch', 2, GroupId=group,
+                        Topics=[dict(Name='input', PartitionIndexes=list(range(PARTITIONS)))])
         return sum(max(partition['CommittedOffset'], 0) for topic in response['Topics'] for partition in topic['Partitions'])
 
     def records(self, topic, isolation='read_committed'):
@@ -112,7 +107,7 @@ class Input(threading.Thread):
 
     def __init__(self, bootstrap):
         super().__init__(daemon=True)
-        self.producer = Producer({'bootstrap.servers': bootstrap, 'enable.idempotence': True, 'reconnect.backoff.max.ms': 500, 'log_level': 2})
+        self.producer = confluent_kafka.Producer({'bootstrap.servers': bootstrap, 'enable.idempotence': True, 'reconnect.backoff.max.ms': 500, 'log_level': 2})
         self.count, self.stopping = 0, threading.Event()
         self.start()
 
@@ -220,14 +215,18 @@ def inject_faults(cluster, applications, numbers):
         restart(cluster.leader(topic))
 
 
-def main(names):
+@pytest.mark.parametrize('names', [
+    pytest.param(['java', 'librdkafka', 'streams', 'streams-group'], marks=pytest.mark.interop, id='clients'),
+    pytest.param(['flink'], marks=pytest.mark.manual, id='flink')])
+def test_output_is_exact(names):
     cluster = InspectedCluster(3, *SETTINGS).start()
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(cluster.close)
         with cluster.connect() as conn:
             assert not any(conn.create_topics(['input', *names], PARTITIONS, 3).values())
-        cluster.call(cluster.broker(1), 'FindCoordinator', 0, Key='any')  # This creates __consumer_offsets.
+        call(cluster.broker(1), 'FindCoordinator', 0, Key='any')  # This creates __consumer_offsets.
         numbers = Input(cluster.bootstrap)
+        cleanup.callback(numbers.stopping.set)
         applications = [cleanup.enter_context(contextlib.closing(Application(cluster, name))) for name in names]
         inject_faults(cluster, applications, numbers)
         numbers.stop()
@@ -236,9 +235,3 @@ def main(names):
             application.kill()
         for broker in cluster.brokers:
             stop_and_check(broker)
-    print('OK')
-
-
-if __name__ == '__main__':
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))  # The cleanup must also kill paused applications.
-    main(sys.argv[1:] or ['java', 'librdkafka', 'streams', 'streams-group'])

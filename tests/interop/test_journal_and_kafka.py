@@ -1,20 +1,22 @@
-#!/usr/bin/env python3
 """Apache Kafka opens a log directory after a power cut, before barnabasd has replayed its journal.
 
 Kafka must start as after any unclean shutdown, without the records that only the journal has. After Kafka has written
 other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal.
-
-Needs root and loop devices, and the same environment variables as three_broker_compatibility.py.
 """
 import os
 import re
 import subprocess
-import sys
 
-from tests.interop.data_dir_compatibility import Kafka, cluster_fixture, create
-from tests.support import disk_image_fixture
+import pytest
+
+from tests.interop.mixed_cluster import kafka_in_place_of
+from tests.support import disk_image_fixture, resources
+from tests.support.admin_requests import create
+from tests.support.cluster import Cluster, wait_for
 from tests.support.kafka_client import Conn
 from tests.support.record_batch_builder import batch_of
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.root]
 
 JOURNAL = '.barnabas-journal'
 NOT_REPLAYED = 'did not replay the write-ahead journal'
@@ -30,9 +32,9 @@ def write(broker, writer, counts):
     values = [['%-9s%d-%03d' % (writer, partition, number) for number in range(count)] for partition, count in enumerate(counts)]
     with Conn(broker.address) as conn:
         for partition in PARTITIONS:
-            cluster_fixture.wait_for('the leader', lambda: conn.leaders('t').get(('t', partition)) == broker.node_id)
+            wait_for('the leader', lambda: conn.leaders('t').get(('t', partition)) == broker.node_id)
             for value in values[partition]:
-                cluster_fixture.wait_for('an acknowledgement', lambda: conn.produce('t', {partition: batch_of([value.encode()])})[partition][0] == 0)
+                wait_for('an acknowledgement', lambda: conn.produce('t', {partition: batch_of([value.encode()])})[partition][0] == 0)
     return values
 
 
@@ -56,12 +58,12 @@ def run(image, broker, kafka_is_killed):
     broker.start()
     assert create(broker, 't', partitions=len(PARTITIONS)) == 0
     synced = write(broker, 'synced', [SYNCED] * len(PARTITIONS))
-    cluster_fixture.wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
+    wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
     subprocess.run(['sync', '--file-system', image.path], check=True)
     acknowledged = joined(synced, write(broker, 'journaled', [JOURNALED] * len(PARTITIONS)))
     cut_power(image, broker)
 
-    kafka = Kafka(broker)
+    kafka = kafka_in_place_of(broker)
     kafka.start()
     assert re.search(r'Recovering \d+ logs .* no clean shutdown file was found', kafka.log()), kafka.log()[-5000:]
     survived = read(broker)
@@ -84,26 +86,15 @@ def run(image, broker, kafka_is_killed):
     assert read(broker) == expected, (read(broker), expected, broker.log())
     assert NOT_REPLAYED not in broker.log(), broker.log()
     write(broker, 'last', [SYNCED] * len(PARTITIONS))
-    cluster_fixture.wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
+    wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
     assert broker.stop() == 0, broker.log()
     left = [name for _, _, names in os.walk(broker.data) for name in names if name.startswith(JOURNAL)]
     assert not left, 'these files of the journal remain after a clean stop: %s' % left
 
 
-def main():
-    for file_system, kafka_is_killed in ('ext4', False), ('xfs', True):
-        if reason := disk_image_fixture.why_unavailable(file_system):
-            print('SKIPPED: ' + reason)
-            sys.exit(77)
-        with disk_image_fixture.DiskImage(file_system) as image:
-            cluster = cluster_fixture.Cluster(1, NO_CHECKPOINTS)
-            cluster.brokers[0].data = image.path + '/data'
-            try:
-                run(image, cluster.brokers[0], kafka_is_killed)
-            finally:
-                cluster_fixture.close_all()
-                cluster.close()
-
-
-if __name__ == '__main__':
-    main()
+@pytest.mark.parametrize('file_system, kafka_is_killed', [('ext4', False), ('xfs', True)])
+def test_kafka_opens_the_directory_first(file_system, kafka_is_killed):
+    if reason := disk_image_fixture.why_unavailable(file_system):
+        pytest.skip(reason)
+    with disk_image_fixture.DiskImage(file_system) as image, resources.scope():
+        run(image, Cluster(1, NO_CHECKPOINTS, data_dir=image.path + '/data').broker(1), kafka_is_killed)

@@ -1,18 +1,20 @@
-#!/usr/bin/env python3
 """Runs an Apache Kafka 4.4.0 broker in a Barnabas cluster, with Kerberos and short sessions on every listener.
 
 The nodes log in to each other, Java clients log in to both, and both accept a delegation token that Barnabas made, which Kafka
-reads from a snapshot. differential/sasl.py covers tokens that Kafka made. run.sh sets the environment.
+reads from a snapshot. differential/test_sasl.py covers tokens that Kafka made.
 """
-import os
 import re
 
-from tests.interop.three_broker_compatibility import TRIMMED, Apache, Tools
+import pytest
+
+from tests.interop.mixed_cluster import TRIMMED, kafka_node
 from tests.support.cluster import Cluster, wait_for
+from tests.support.java import Tools
 from tests.support.kdc_fixture import Kdc
 from tests.support.sasl_clients import SCRAM_MODULE
+from tests.support.software import CLUSTER_ID
 
-CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 
 def client_file(kdc, name, *settings):
@@ -21,11 +23,11 @@ def client_file(kdc, name, *settings):
     return kdc.path(name)
 
 
-def main():
+def test_logins_between_both_kinds(cleanup, monkeypatch):
     kdc = Kdc()
     kdc.add('kafka/localhost', 'Ann/admin')
-    os.environ['JAVA_TOOL_OPTIONS'] = '-Djava.security.krb5.conf=' + kdc.config
-    tools = Tools()
+    monkeypatch.setenv('JAVA_TOOL_OPTIONS', '-Djava.security.krb5.conf=' + kdc.config)
+    tools = cleanup.enter_context(Tools())
     settings = ['listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT', 'inter.broker.listener.name=PLAINTEXT',
                 'listener.name.plaintext.sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512', 'sasl.kerberos.service.name=kafka',
                 'listener.name.plaintext.scram-sha-512.sasl.jaas.config=%s;' % SCRAM_MODULE, 'connections.max.reauth.ms=5000',
@@ -48,10 +50,8 @@ def main():
         tools('Created', 'TopicCommand', *at(barnabas, token), '--create', '--topic', 'early%d' % number, '--partitions', '10')
     wait_for('the metadata log is trimmed', lambda: 'earlier records are covered by a snapshot' in barnabas.log())
 
-    kafka = Apache(2, CLUSTER_ID, tools, 'process.roles=broker', 'listeners=LISTENER', *settings,
-                   'controller.quorum.voters=1@' + barnabas.controller_address.replace('127.0.0.1', 'localhost'))
-    with open(kafka.settings, 'a') as file:
-        file.write('advertised.listeners=PLAINTEXT://localhost:%d\n' % kafka.port)
+    kafka = kafka_node(2, 'broker', *settings, 'controller.quorum.voters=1@localhost:%d' % barnabas.controller_port)
+    kafka.settings.append('advertised.listeners=PLAINTEXT://localhost:%d' % kafka.port)
     kafka.start()
     tools(re.escape(hmac), 'DelegationTokenCommand', *at(kafka), '--describe', '--owner-principal', 'User:ann-admin')
     tools('Created', 'TopicCommand', *at(kafka, token), '--create', '--topic', 't', '--replica-assignment', '1:2,2:1', '--config', 'min.insync.replicas=2')
@@ -64,9 +64,3 @@ def main():
     for node in barnabas, kafka:
         tools.until('Authentication failed', 'TopicCommand', *at(node, token), '--list')
     assert 'cannot log in' not in barnabas.log() and hmac not in barnabas.log(), barnabas.log()[-5000:]
-    tools.close()
-    print('Kerberos and delegation tokens work between Barnabas and Apache Kafka')
-
-
-if __name__ == '__main__':
-    main()

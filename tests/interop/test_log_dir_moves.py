@@ -1,46 +1,42 @@
-#!/usr/bin/env python3
 """Moves a replica between log directories with kafka-reassign-partitions, and passes unfinished moves from Barnabas to
 Apache Kafka and back on the same files. Both brokers must also respond alike to moves and to cordoned.log.dirs.
-
-It needs the same environment variables as three_broker_compatibility.py, and the differential test's Python packages.
 """
 import glob
 import json
 import os
 import types
 
-from tests.interop.differential.broker_fixtures import Connection, apache_kafka_fixture, cluster_fixture
-from tests.interop.three_broker_compatibility import Cluster, Tools
-from tests.support.protocol_codec import load_apis
+import pytest
+
+from tests.support.cluster import Cluster, wait_for
+from tests.support.kafka_client import Conn
+from tests.support.software import CLUSTER_ID, KAFKA, THIS_BUILD
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 THROTTLE, CORDONED = 'replica.alter.log.dirs.io.max.bytes.per.second', 'cordoned.log.dirs'
 RECORDS = b''.join(b'%0999d\n' % number for number in range(12000))
 SET, DELETE, APPEND, SUBTRACT = range(4)
-wait_for = cluster_fixture.wait_for
 
 
 class Node:
     """One node with two log directories, which runs either broker."""
 
     def __init__(self):
-        apache_kafka_fixture.JARS = os.environ['JARS']
-        self.apis = load_apis(os.environ['JARS'])
-        self.servers = Cluster(1, 'log.segment.bytes=1048576', 'cluster.id=' + apache_kafka_fixture.CLUSTER_ID)
+        self.servers = Cluster(1, 'log.segment.bytes=1048576', 'cluster.id=' + CLUSTER_ID)
         self.process = self.servers.broker(1)
         self.dirs = [self.process.data, self.process.data + '2']
         self.process.more_dirs = self.dirs[1:]
         self.process.start()
 
-    def restart_as(self, kind):
+    def restart_as(self, software):
         self.process.stop()
-        self.process.__class__ = kind
+        self.process.software = software
         self.process.start()
 
     def call(self, api, version, port=None, **body):
-        connection = Connection(self, port)
-        with connection.socket:
-            connection.send(api, version, body)
-            return connection.receive()
+        with Conn('127.0.0.1:%d' % (port or self.process.port)) as conn:
+            return conn.call(api, version, **body)
 
     def configure(self, key, value, operation=SET, broker='1', port=None):
         resource = dict(ResourceType=4, ResourceName=broker, Configs=[dict(Name=key, ConfigOperation=operation, Value=value)])
@@ -74,7 +70,7 @@ class Node:
 def observe_cordons(node, name):
     """Returns the broker's responses to changes of cordoned.log.dirs. The replica must be in the first directory."""
     first, second = node.dirs
-    controller = int(node.process.controller_address.split(':')[1])
+    controller = node.process.controller_port
 
     def await_flags(*flags):
         wait_for('the cordons %s' % (flags,), lambda: tuple(entry.cordoned for entry in node.describe()) == flags)
@@ -126,8 +122,7 @@ def finish_move(node, index):
     node.await_in(index)
 
 
-def check_tool(node):
-    tools = Tools()
+def check_tool(node, tools):
     path = os.path.join(node.process.root, 'plan.json')
     with open(path, 'w') as file:
         json.dump({'version': 1, 'partitions': [{'topic': 'moved', 'partition': 0, 'replicas': [1], 'log_dirs': [node.dirs[1]]}]}, file)
@@ -139,28 +134,23 @@ def check_tool(node):
     tools('Successfully started moving log directory', *reassign, '--execute')
     tools.until('replica moved-0-1 completed successfully', *reassign, '--verify')
     node.await_in(1)
-    tools.close()
 
 
-def main():
+def test_each_broker_finishes_the_moves_of_the_other(tools):
     node = Node()
     assert node.create('moved') == 0
     node.servers.kcat('-P', '-t', 'moved', '-X', 'batch.num.messages=100', '-X', 'enable.idempotence=true', data=RECORDS)
     assert node.move(0) == 0
     node.await_in(0)
     ours = observe_cordons(node, 'ours')
-    check_tool(node)
+    check_tool(node, tools)
     leave_move_unfinished(node, 0)
-    node.restart_as(apache_kafka_fixture.ApacheBroker)
+    node.restart_as(KAFKA)
     finish_move(node, 0)
     theirs = observe_cordons(node, 'theirs')
     leave_move_unfinished(node, 1)
-    node.restart_as(cluster_fixture.Broker)
+    node.restart_as(THIS_BUILD)
     finish_move(node, 1)
     assert ours == theirs, {key: (theirs[key], ours[key]) for key in ours if ours[key] != theirs[key]}
     assert node.process.stop() == 0
     node.servers.close()
-
-
-if __name__ == '__main__':
-    main()

@@ -1,23 +1,21 @@
-#!/usr/bin/env python3
 """Compares Barnabas's message schemas with Apache Kafka's, field by field.
 
-    tests/interop/compare_schemas.py JAR_OR_DIRECTORY...
-
 Kafka's schemas are common/message/*.json, common/metadata/*.json and message/Remote*.json in its jars.
-Directories are searched recursively. The exit code is 0 if the schemas match, 1 if they differ, and 2 if none were found.
 """
-import argparse
 import glob
 import json
-import os
 import re
-import sys
 import zipfile
+from pathlib import Path
+
+import pytest
 
 from common.wire import schema
+from tests.support.downloads import kafka_jars
+from tests.support.programs import ROOT
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-WIRE = os.path.join(HERE, '..', '..', 'common', 'wire')
+pytestmark = pytest.mark.interop
+
 # Used to strip // comments from Kafka's JSON. It also matches strings, which may contain slashes.
 STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]|\\.)*"|//[^\n]*')
 
@@ -27,22 +25,15 @@ def read_json(text):
         lambda match: '' if match.group().startswith('//') else match.group(), text))
 
 
-def sources(paths):
-    """Yields (location, text) for each schema under the given paths."""
-    for path in paths:
-        if os.path.isdir(path):
-            found = sorted(glob.glob(os.path.join(path, '**', '*'), recursive=True))
-            yield from sources([p for p in found if p.endswith(('.json', '.jar'))])
-        elif os.path.basename(path).startswith('kafka-streams'):
+def sources():
+    """Yields (location, text) for each schema in Kafka's jars."""
+    for path in sorted(Path(kafka_jars()).glob('kafka-*.jar')):
+        if path.name.startswith('kafka-streams'):
             continue  # Its schemas describe only client data, and are not strict JSON.
-        elif path.endswith('.jar'):
-            with zipfile.ZipFile(path) as jar:
-                for name in sorted(jar.namelist()):
-                    if re.fullmatch(r'(common/(message|metadata)/|message/Remote)\w+\.json', name):
-                        yield '%s:%s' % (path, name), jar.read(name).decode('utf-8')
-        else:
-            with open(path, encoding='utf-8') as file:
-                yield path, file.read()
+        with zipfile.ZipFile(path) as jar:
+            for name in sorted(jar.namelist()):
+                if re.fullmatch(r'(common/(message|metadata)/|message/Remote)\w+\.json', name):
+                    yield '%s:%s' % (path, name), jar.read(name).decode('utf-8')
 
 
 def versions(text):
@@ -131,19 +122,13 @@ class Compare:
         self.struct(where, message, message.structs[ours.type], below, common)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split('\n', maxsplit=1)[0])
-    parser.add_argument('paths', nargs='+', metavar='JAR_OR_DIRECTORY')
+def test_every_field():
     theirs = {}
-    for where, text in sources(parser.parse_args().paths):
+    for where, text in sources():
         found = read_json(text)
-        if theirs.setdefault(found['name'], found) != found:
-            sys.exit('%s: %s has conflicting definitions' % (where, found['name']))
-    if not theirs:
-        print('schemas: no Kafka schemas found', file=sys.stderr)
-        sys.exit(2)
+        assert theirs.setdefault(found['name'], found) == found, '%s: %s has conflicting definitions' % (where, found['name'])
     compare = Compare()
-    ours = [m for path in sorted(glob.glob(os.path.join(WIRE, 'schema', '*.msg')))
+    ours = [m for path in sorted(glob.glob(str(ROOT / 'common/wire/schema/*.msg')))
             for m in schema.parse(path) if m.key < schema.FIRST_PRIVATE_KEY]
     for message in ours:
         if message.kafka in theirs:
@@ -151,11 +136,5 @@ def main():
         else:
             compare.differences.append('%s: Kafka has no %s in the given files' % (
                 message.name, message.kafka))
-    print('\n'.join(compare.differences + [
-        'schemas: %d messages, %d fields compared: %d differences' % (
-            len(ours), compare.fields, len(compare.differences))]))
-    sys.exit(1 if compare.differences else 0)
-
-
-if __name__ == '__main__':
-    main()
+    assert not compare.differences, '\n'.join(compare.differences)
+    assert compare.fields > 0

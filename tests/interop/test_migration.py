@@ -1,63 +1,46 @@
-#!/usr/bin/env python3
 """Follows broker/docs/migration.md: replaces three Apache Kafka 4.4.0 nodes with barnabasd and back, under traffic.
 
-    migration.py [dynamic|static]    the kind of quorum (default: dynamic)
-
 The cluster has Kafka's default feature levels, TLS, SCRAM and ACLs, and no feature is disabled. A consumer group, a share group
-and a streams group run throughout. run.sh sets the environment.
+and a streams group run throughout.
 """
-import atexit
 import itertools
 import json
 import os
 import re
 import subprocess
-import sys
 import threading
 import time
 from pathlib import Path
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+import pytest
 
-from tests.interop.three_broker_compatibility import Tools, java, java_command
-from tests.support import guide_steps
+from tests.interop.mixed_cluster import SwitchedNode
+from tests.support import guide_steps, resources
 from tests.support.certificates import Authority
-from tests.support.cluster import Broker, Cluster, wait_for
+from tests.support.cluster import Cluster, wait_for
+from tests.support.downloads import confluent_kafka
+from tests.support.java import java_client
 from tests.support.programs import BARNABAS, BARNABASD
 from tests.support.secure_cluster_fixture import AUTHORIZER, MECHANISM, PASSWORD, jaas, log_in
+from tests.support.software import CLUSTER_ID, KAFKA, THIS_BUILD
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 PREPARE, REPLACE, RETURN = 'Prepare the cluster', 'Replace a node', 'Return a node to Kafka'
 PARTITIONS = 3
 TIMEOUT_S = 300
-STARTED = time.monotonic()
 
 
 def log(message):
-    print('%4d s  %s' % (time.monotonic() - STARTED, message), flush=True)
+    print(time.strftime('%T'), message, flush=True)
 
 
-class Node(Broker):
+class Node(SwitchedNode):
     """Runs either service on the same server.properties."""
-    service = 'kafka'
 
     @property
-    def properties(self):
-        return self.root + '/server.properties'
-
-    def arguments(self):
-        return [*(java_command('info') + ['kafka.Kafka'] if self.service == 'kafka' else [BARNABASD, '--config']), self.properties]
-
-    def wait_ready(self, seconds=TIMEOUT_S):
-        def started():
-            assert self.process.poll() is None, self.log()[-5000:]
-            time.sleep(0.2)
-            return 'Kafka Server started' in self.log() or 'address' in self.out()
-        wait_for('node %d starts' % self.node_id, started, seconds)
-
-    def check_log(self):
-        fatal = r'Encountered.* fault|Failed to load metadata|Replaying record.*failed' if self.service == 'kafka' else r'\bERROR\b|runtime error'
-        errors = [line for line in self.log().splitlines() if re.search(fatal, line)]
-        assert not errors, errors[:10]
+    def service(self):
+        return 'kafka' if self.software.is_kafka else 'barnabasd'
 
 
 class Nodes(Cluster):
@@ -70,8 +53,9 @@ class JavaClients:
     def __init__(self, properties):
         self.log = Path(properties).with_name('clients.log')
         with open(self.log, 'w') as errors:
-            self.process = java('warn', 'MigrationClients', properties, stdout=subprocess.PIPE, stderr=errors, text=True)
-        atexit.register(self.close)
+            self.process = subprocess.Popen(java_client('MigrationClients', properties, log_level='warn'), stdout=subprocess.PIPE,
+                                            stderr=errors, text=True)
+        resources.register(self)
         self.received, self.accepted, self.unconfirmed, self.redelivered = set(), set(), set(), []
         threading.Thread(target=self.read, daemon=True).start()
 
@@ -100,14 +84,18 @@ class Traffic:
         self.config, self.committed, self.stopping = config, [], False
         self.consumed = [[] for _ in range(PARTITIONS)]
         self.java, self.sums, self.sum_consumer = JavaClients(properties), [[] for _ in range(10)], self.join('sums', 'sums', 'classic')
-        self.producer = Producer({**config, 'transactional.id': 'shop', 'transaction.timeout.ms': TIMEOUT_S * 1000})
+        self.producer = confluent_kafka.Producer({**config, 'transactional.id': 'shop', 'transaction.timeout.ms': TIMEOUT_S * 1000})
         self.consumer = self.join('billing')
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
+        resources.register(self)
+
+    def close(self):
+        self.stopping = True
 
     def join(self, group, topic='orders', protocol='consumer'):
-        consumer = Consumer({**self.config, 'group.id': group, 'group.protocol': protocol, 'auto.offset.reset': 'earliest',
-                             'auto.commit.interval.ms': 500})
+        consumer = confluent_kafka.Consumer({**self.config, 'group.id': group, 'group.protocol': protocol, 'auto.offset.reset': 'earliest',
+                                             'auto.commit.interval.ms': 500})
         consumer.subscribe([topic])
         return consumer
 
@@ -122,7 +110,7 @@ class Traffic:
                 self.producer.commit_transaction(TIMEOUT_S)
                 self.committed.append(number)
                 return
-        except KafkaException as error:
+        except confluent_kafka.KafkaException as error:
             if not error.args[0].txn_requires_abort():
                 raise
             log('Aborting transaction %d: %s' % (number, error))
@@ -179,8 +167,8 @@ class Traffic:
 
 
 class Migration:
-    def __init__(self, quorum):
-        self.tools, self.cluster, authority = Tools(), Nodes(3), Authority()
+    def __init__(self, tools, quorum):
+        self.tools, self.cluster, authority = tools, Nodes(3, software=KAFKA), Authority()
         self.nodes, self.mixed_controllers = self.cluster.brokers, set()
         log_in(self.cluster, authority, 'app')
         self.admin = self.cluster.console_options[1]
@@ -209,8 +197,9 @@ class Migration:
         if quorum == 'dynamic':
             settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in settings]
             options += ['--initial-controllers', ','.join('%d@%s:%sA' % (n.node_id, n.controller_address, str(n.node_id) * 21) for n in self.nodes)]
-        Path(node.properties).write_text('\n'.join(settings) + '\n')
-        self.tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', node.properties, *options)
+        node.config_file = node.root + '/server.properties'
+        Path(node.config_file).write_text('\n'.join(settings) + '\n')
+        self.tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', node.config_file, *options)
 
     def run(self, *args, status=0):
         done = subprocess.run(args, capture_output=True, text=True, timeout=TIMEOUT_S, env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
@@ -229,7 +218,7 @@ class Migration:
                 assert node.service == args[-1] and node.stop(TIMEOUT_S) in (0, 143), node.log()[-3000:]
                 node.check_log()
             else:
-                node.service = args[-1]
+                node.software = {'kafka': KAFKA, 'barnabasd': THIS_BUILD}[args[-1]]
                 node.start()
 
     def findings(self, *options):
@@ -263,7 +252,7 @@ class Migration:
         self.alter('--ip', 'localhost', '--delete-config', 'connection_creation_rate')
         self.expect_findings()
         self.step(PREPARE, 1, node)
-        assert 'another process uses' in self.run(BARNABASD, '--config', node.properties, status=3)
+        assert 'another process uses' in self.run(BARNABASD, '--config', node.config_file, status=3)
         unprivileged = Path(self.cluster.root, 'app.properties')
         unprivileged.touch(0o600)
         unprivileged.write_text(Path(self.admin).read_text().replace('"admin"', '"app"'))
@@ -279,10 +268,10 @@ class Migration:
     def check_acls(self):
         errors = []
         for partition in range(PARTITIONS):  # Each node leads one partition.
-            producer = Producer(self.client)  # After one denial, librdkafka fails the topic's other records itself.
+            producer = confluent_kafka.Producer(self.client)  # After one denial, librdkafka fails the topic's other records itself.
             producer.produce('secrets', 'x', partition=partition, on_delivery=lambda error, _: errors.append(error and error.code()))
             producer.flush(TIMEOUT_S)
-        assert errors == [KafkaError.TOPIC_AUTHORIZATION_FAILED] * PARTITIONS, errors
+        assert errors == [confluent_kafka.KafkaError.TOPIC_AUTHORIZATION_FAILED] * PARTITIONS, errors
 
     def roll(self, service, heading, stop_steps, start_steps):
         """Replaces the active controller last, so that the old implementation leads the mixed cluster."""
@@ -311,10 +300,9 @@ class Migration:
             wait_for('group %s has one member with all partitions' % name, is_settled, TIMEOUT_S)
 
 
-def main(quorum='dynamic'):
-    if quorum not in ('dynamic', 'static'):
-        sys.exit(__doc__)
-    migration = Migration(quorum)
+@pytest.mark.parametrize('quorum', ['dynamic', 'static'])
+def test_to_barnabas_and_back(tools, quorum):
+    migration = Migration(tools, quorum)
     migration.cluster.start()
     log('Kafka is running with a %s quorum' % quorum)
     migration.populate()
@@ -333,10 +321,5 @@ def main(quorum='dynamic'):
     assert migration.mixed_controllers == {'kafka', 'barnabasd'}, migration.mixed_controllers
     for node in migration.nodes:
         node.check_log()
-    migration.tools.close()
     migration.cluster.close()
     log('Each of %d committed transactions was read exactly once' % len(migration.traffic.committed))
-
-
-if __name__ == '__main__':
-    main(*sys.argv[1:])

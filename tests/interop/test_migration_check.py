@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Runs `barnabas cluster check-migration` against an Apache Kafka 4.4.0 broker and a separate controller that have many obstacles.
 
-migration.py covers quotas and permissions. run.sh sets the environment.
+test_migration.py covers quotas and permissions.
 """
 import re
 import struct
@@ -9,12 +8,14 @@ import subprocess
 import zlib
 from pathlib import Path
 
-from tests.interop.three_broker_compatibility import Apache, Tools
+import pytest
+
+from tests.interop.mixed_cluster import kafka_controller, kafka_node
 from tests.support.certificates import PASSWORD, Authority
 from tests.support.cluster import free_ports, wait_for
 from tests.support.programs import BARNABAS
 
-CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 
 def check(address, status, *patterns):
@@ -32,21 +33,20 @@ def write_format_1_log(segment):
     segment.with_name('leader-epoch-checkpoint').unlink(missing_ok=True)
 
 
-def main():
-    tools = Tools()
-    quorum, internal, unused = ('127.0.0.1:%d' % port for port in free_ports(3))
-    voters = 'controller.quorum.voters=1@' + quorum
-    controller = Apache(1, CLUSTER_ID, tools, 'process.roles=controller', 'listeners=CONTROLLER://' + quorum, voters, 'delegation.token.secret.key=secret',
-                        'transaction.two.phase.commit.enable=true')
+def test_obstacles_are_found(tools):
+    internal, unused = ('127.0.0.1:%d' % port for port in free_ports(2))
+    controller = kafka_controller('controller', 'delegation.token.secret.key=secret', 'transaction.two.phase.commit.enable=true')
+    quorum = controller.controller_address
     authority = Authority()
-    broker = Apache(2, CLUSTER_ID, tools, 'process.roles=broker', 'listeners=LISTENER,NODES://' + internal, voters,
-                    'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,NODES:SASL_SSL', 'inter.broker.listener.name=NODES',
-                    'sasl.mechanism.inter.broker.protocol=OAUTHBEARER', 'listener.name.nodes.sasl.enabled.mechanisms=OAUTHBEARER',
-                    'listener.name.nodes.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule '
-                    'required unsecuredLoginStringClaim_sub="node";',
-                    'listener.name.nodes.oauthbearer.sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.internals.'
-                    'unsecured.OAuthBearerUnsecuredLoginCallbackHandler', *authority.settings(),
-                    'listener.name.nodes.ssl.keystore.location=' + authority.issue().pkcs12(), 'ssl.keystore.password=' + PASSWORD)
+    broker = kafka_node(2, 'broker', 'controller.quorum.voters=1@' + quorum,
+                        'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,NODES:SASL_SSL', 'inter.broker.listener.name=NODES',
+                        'sasl.mechanism.inter.broker.protocol=OAUTHBEARER', 'listener.name.nodes.sasl.enabled.mechanisms=OAUTHBEARER',
+                        'listener.name.nodes.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule '
+                        'required unsecuredLoginStringClaim_sub="node";',
+                        'listener.name.nodes.oauthbearer.sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.internals.'
+                        'unsecured.OAuthBearerUnsecuredLoginCallbackHandler', *authority.settings(),
+                        'listener.name.nodes.ssl.keystore.location=' + authority.issue().pkcs12(), 'ssl.keystore.password=' + PASSWORD)
+    broker.settings.append('listeners=PLAINTEXT://%s,NODES://%s' % (broker.address, internal))
     controller.start()
     broker.start()
     at = ['--bootstrap-server', broker.address]
@@ -64,8 +64,3 @@ def main():
           'UNCHECKED Listener NODES shows no signing keys', 'WARNING custom.setting')
     check(quorum, 2, two_phase, 'UNCHECKED Brokers and topics')
     check(unused, 3, 'UNCHECKED Cannot read')
-    tools.close()
-
-
-if __name__ == '__main__':
-    main()

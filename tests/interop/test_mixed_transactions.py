@@ -1,21 +1,20 @@
-#!/usr/bin/env python3
 """Runs transactions on three Barnabas brokers, and then with an Apache Kafka broker in each coordinator role.
 
 librdkafka uses the original protocol, and Kafka's Java producer uses transaction.version 2. The coordinators move while a
-transaction is open, so each kind of broker loads the other's records. run.sh sets the environment.
+transaction is open, so each kind of broker loads the other's records.
 """
-import faulthandler
-import json
 import re
-import tempfile
 import time
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+import pytest
 
-from tests.interop.three_broker_compatibility import Apache, Cluster, Tools, stop_all
+from tests.interop.mixed_cluster import KAFKA_ID, kafka_node, move_leader, stop_all
+from tests.support.cluster import Cluster
+from tests.support.downloads import confluent_kafka
+from tests.support.software import CLUSTER_ID
 
-CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
-KAFKA = 4
+pytestmark = pytest.mark.interop
+
 TIMEOUT_S = 60
 SETTINGS = ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1']
 
@@ -24,11 +23,11 @@ class Workload:
     def __init__(self, bootstrap):
         # librdkafka 2.12.1 keeps a cached group coordinator that has left the metadata. send_offsets_to_transaction then waits,
         # without a timeout, until any connection opens or closes (librdkafka issue 5511). Closing idle connections ends that wait.
-        self.producer = Producer({'bootstrap.servers': bootstrap, 'transactional.id': 'rdkafka', 'log_level': 2,
-                                  'connections.max.idle.ms': 10000})
-        self.consumer = Consumer({'bootstrap.servers': bootstrap, 'group.id': 'g', 'enable.auto.commit': False, 'log_level': 2})
+        self.producer = confluent_kafka.Producer({'bootstrap.servers': bootstrap, 'transactional.id': 'rdkafka', 'log_level': 2,
+                                                  'connections.max.idle.ms': 10000})
+        self.consumer = confluent_kafka.Consumer({'bootstrap.servers': bootstrap, 'group.id': 'g', 'enable.auto.commit': False, 'log_level': 2})
         self.producer.init_transactions(TIMEOUT_S)
-        self.consumer.assign([TopicPartition('t', partition, 0) for partition in range(3)])
+        self.consumer.assign([confluent_kafka.TopicPartition('t', partition, 0) for partition in range(3)])
         self.number = 0
 
     def transact(self, commit, while_open=lambda: None):
@@ -36,7 +35,7 @@ class Workload:
         self.producer.begin_transaction()
         for partition in range(3):
             self.producer.produce('t', str(self.number), partition=partition)
-        self.producer.send_offsets_to_transaction([TopicPartition('t', 0, self.number)], self.consumer.consumer_group_metadata(), TIMEOUT_S)
+        self.producer.send_offsets_to_transaction([confluent_kafka.TopicPartition('t', 0, self.number)], self.consumer.consumer_group_metadata(), TIMEOUT_S)
         assert self.producer.flush(TIMEOUT_S) == 0
         while_open()
         (self.producer.commit_transaction if commit else self.producer.abort_transaction)(TIMEOUT_S)
@@ -54,9 +53,9 @@ class Workload:
         deadline = time.monotonic() + TIMEOUT_S
         while True:
             try:
-                return self.consumer.committed([TopicPartition('t', 0)], TIMEOUT_S)[0].offset
-            except KafkaException as error:
-                if error.args[0].code() != KafkaError.NOT_COORDINATOR or time.monotonic() > deadline:
+                return self.consumer.committed([confluent_kafka.TopicPartition('t', 0)], TIMEOUT_S)[0].offset
+            except confluent_kafka.KafkaException as error:
+                if error.args[0].code() != confluent_kafka.KafkaError.NOT_COORDINATOR or time.monotonic() > deadline:
                     raise
                 time.sleep(0.1)
 
@@ -69,22 +68,9 @@ class Workload:
         assert self.committed_offset() == self.number - 1
 
 
-def move_leader(tools, at, topic, leader):
-    """Makes `leader` lead partition 0, with a follower of the other kind."""
-    with tempfile.NamedTemporaryFile('w') as plan:
-        json.dump(dict(version=1, partitions=[dict(topic=topic, partition=0, replicas=[leader, 1 if leader == KAFKA else KAFKA])]), plan)
-        plan.flush()
-        command = ['reassign.ReassignPartitionsCommand', *at, '--reassignment-json-file', plan.name]
-        tools('Successfully', *command, '--execute')
-        tools.until('is completed', *command, '--verify')
-    tools.until('Valid replica|Successfully', 'LeaderElectionCommand', *at, '--election-type', 'preferred', '--topic', topic, '--partition', '0')
-    tools.until(r'Partition: 0\s+Leader: %d' % leader, 'TopicCommand', *at, '--describe', '--topic', topic)
-
-
-def main():
-    faulthandler.dump_traceback_later(280)  # This shows where the test waits, shortly before run.sh ends it.
+def test_coordinators_of_either_kind(tools):
     servers = Cluster(3, 'cluster.id=' + CLUSTER_ID, *SETTINGS).start()
-    tools, at = Tools(), ['--bootstrap-server', servers.bootstrap]
+    at = ['--bootstrap-server', servers.bootstrap]
 
     def move(topic, leader):
         move_leader(tools, at, topic, leader)
@@ -98,11 +84,9 @@ def main():
     for broker in servers.brokers:
         print('Killing broker %d during a transaction' % broker.node_id, flush=True)
         workload.check(lambda: restart(broker))
-    apache = Apache(KAFKA, CLUSTER_ID, tools, 'process.roles=broker', 'listeners=LISTENER', *SETTINGS,
-                    'controller.quorum.voters=' + ','.join('%d@%s' % (b.node_id, b.controller_address) for b in servers.brokers))
-    apache.start()
-    move('t', KAFKA)
-    for transactions, groups in (2, KAFKA), (KAFKA, 3), (1, 2):
+    apache = kafka_node(KAFKA_ID, 'broker', *SETTINGS, 'controller.quorum.voters=' + servers.voters).start()
+    move('t', KAFKA_ID)
+    for transactions, groups in (2, KAFKA_ID), (KAFKA_ID, 3), (1, 2):
         print('Transaction coordinator %d, group coordinator %d' % (transactions, groups), flush=True)
         workload.check(lambda: (move('__transaction_state', transactions), move('__consumer_offsets', groups)))
         tools('60 records sent', 'ProducerPerformance', *at, '--topic', 't', '--num-records', '60', '--record-size', '20000',
@@ -111,14 +95,8 @@ def main():
         tools.until(r'java\s+%d\s+\d+\s+CompleteCommit' % transactions, 'TransactionsCommand', *at, 'list')
     workload.check()
     workload.consumer.close()
-    tools.close()
     # Kafka logs an error whenever a replica is reassigned to it, and for the batches in flight behind one that must be retried.
     errors = [text for text in re.findall(r'.*\] ERROR .*\n.*', apache.log()) if not re.search('was missing. Creating|OutOfOrderSequence', text)]
     assert not errors, errors[:10]
     apache.stop()
     stop_all(servers)
-    print('OK')
-
-
-if __name__ == '__main__':
-    main()

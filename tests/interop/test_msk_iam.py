@@ -1,19 +1,19 @@
-"""Compares the console's IAM logins with those that AWS's libraries sign in the same second, and prints the latter.
-
-Needs aws-msk-iam-sasl-signer-python, and the class path of pom.xml in MSK_JARS."""
+"""Compares the console's IAM logins with those that AWS's libraries sign in the same second, and prints the latter."""
 import json
 import os
-import pathlib
 import subprocess
-import unittest
 from unittest.mock import patch
 
-from aws_msk_iam_sasl_signer.MSKAuthTokenProvider import generate_auth_token
+import pytest
 
 from tests.console.test_iam_login import HOST, IAM, OAUTH, Fixture
+from tests.support.downloads import INTEROP, LazyModule, maven_jars
+from tests.support.java import FAST_START
 from tests.support.mock_msk import TOKEN, secret_of, token_fields
 
-HERE = pathlib.Path(__file__).resolve().parent
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
+
+SIGNER = LazyModule('aws_msk_iam_sasl_signer.MSKAuthTokenProvider', ('aws-msk-iam-sasl-signer-python==1.0.2',))
 KEYS = [{'AWS_ACCESS_KEY_ID': key, 'AWS_SECRET_ACCESS_KEY': secret_of(key), 'AWS_REGION': region, **more}
         for key, region, more in (('AKIA', 'us-west-2', {}), ('ASIA', 'cn-north-1', {'AWS_SESSION_TOKEN': TOKEN}))]
 
@@ -36,17 +36,13 @@ class Signers(Fixture):
             print(host, file=java.stdin, flush=True)
             return json.loads(java.stdout.readline())
 
+        command = ['java', *FAST_START, '-cp', maven_jars('msk_iam') + '/*', INTEROP / 'msk_iam/Sign.java']
         for keys in KEYS:
-            with subprocess.Popen(['java', '-XX:TieredStopAtLevel=1', '-cp', os.environ['MSK_JARS'], HERE / 'Sign.java'], env={**os.environ, **keys},
-                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
+            with subprocess.Popen(command, env={**os.environ, **keys}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
                 for host in HOST, 'boot-a.c1.kafka-serverless.ap-southeast-2.amazonaws.com', 'b-1.a.kafka.cn-northwest-1.amazonaws.com.cn', 'Kafka.example':
                     self.compare(sign, IAM, host=host, **keys)
 
     def test_python(self):
         for keys in KEYS:
             with patch.dict(os.environ, keys):
-                self.compare(lambda: token_fields(generate_auth_token(keys['AWS_REGION'])[0]), OAUTH, **keys)
-
-
-if __name__ == '__main__':
-    unittest.main()
+                self.compare(lambda: token_fields(SIGNER.generate_auth_token(keys['AWS_REGION'])[0]), OAUTH, **keys)

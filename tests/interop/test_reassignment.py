@@ -1,15 +1,16 @@
-#!/usr/bin/env python3
-"""Runs Kafka's reassignment, config, feature and cluster tools against four brokers.
-
-It needs the same environment variables as three_broker_compatibility.py.
-"""
+"""Runs Kafka's reassignment, config, feature and cluster tools against four brokers."""
 import json
 import os
 import re
 import signal
 
-from tests.integration.test_reassign import reassign as send_reassignment
-from tests.interop.three_broker_compatibility import Cluster, Load, Tools, stop_all
+import pytest
+
+from tests.interop.mixed_cluster import Load, stop_all
+from tests.support.admin_requests import reassign as send_reassignment
+from tests.support.cluster import Cluster
+
+pytestmark = pytest.mark.interop
 
 
 def replica_lists(tools, at, topic):
@@ -18,9 +19,8 @@ def replica_lists(tools, at, topic):
     return [[int(n) for n in replicas.split(',')] for replicas in re.findall(r'Partition: \d+\s+Leader: \d+\s+Replicas: (\S+)', output)]
 
 
-def main():
+def test_admin_tools(tools):
     servers = Cluster(4, 'default.replication.factor=3', 'min.insync.replicas=2').start()
-    tools = Tools()
     at = ['--bootstrap-server', servers.bootstrap]
     tools('Created topic', 'TopicCommand', *at, '--create', '--topic', 'moved', '--replica-assignment', '1:2:3,2:3:4')
     reassign = ['reassign.ReassignPartitionsCommand', *at]
@@ -113,13 +113,8 @@ def main():
     # Unregistering the broker must not stop its process, which is also a controller.
     assert servers.broker(4).process.poll() is None
     tools('LeaderId', 'MetadataQuorumCommand', *at, 'describe', '--status')
-    tools.close()
     for broker in servers.brokers:  # Stop all nodes at once; the last ones would otherwise wait for a quorum.
         broker.process.send_signal(signal.SIGTERM)
     for broker in servers.brokers:
         broker.process.wait(60)
     stop_all(servers)
-
-
-if __name__ == '__main__':
-    main()

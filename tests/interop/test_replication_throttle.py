@@ -1,15 +1,16 @@
-#!/usr/bin/env python3
-"""Tests that kafka-reassign-partitions --throttle limits replication, and that the rate can be raised and removed.
-
-It needs the same environment variables as three_broker_compatibility.py.
-"""
+"""Tests that kafka-reassign-partitions --throttle limits replication, and that the rate can be raised and removed."""
 import json
 import os
 import re
 import subprocess
 import time
 
-from tests.interop.three_broker_compatibility import Cluster, Tools, stop_all
+import pytest
+
+from tests.interop.mixed_cluster import stop_all
+from tests.support.cluster import Cluster
+
+pytestmark = pytest.mark.interop
 
 RECORD_BYTES, RECORDS = 4000, 3000
 RATE = 1000000
@@ -18,9 +19,8 @@ BURST_S = 1.2  # The first quota window allows a burst of this many seconds of t
 FETCH_MAX_BYTES = 1 << 20  # A fetch can overshoot the quota by replica.fetch.max.bytes.
 
 
-def main():
+def test_throttle_is_applied_raised_and_removed(tools):
     servers = Cluster(3, 'min.insync.replicas=1').start()
-    tools = Tools()
     at = ['--bootstrap-server', servers.bootstrap]
     configs = ['ConfigCommand', *at]
     reassign = ['reassign.ReassignPartitionsCommand', *at]
@@ -72,9 +72,4 @@ def main():
     assert re.search(r'Replicas: 2\s+Isr: 2\b', tools('moved', 'TopicCommand', *at, '--describe', '--topic', 'moved'))
     read = servers.kcat('-C', '-t', 'moved', '-o', 'beginning', '-e', '-q').split()
     assert len(read) == RECORDS, len(read)
-    tools.close()
     stop_all(servers)
-
-
-if __name__ == '__main__':
-    main()

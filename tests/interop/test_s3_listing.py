@@ -1,20 +1,26 @@
 """Tests listings and conditional writes on the servers of s3_server.py: MinIO 2025-01-20, Garage 2.2.0, rclone 1.73.3
-and SeaweedFS 4.18. s3_contract.py runs it.
+and SeaweedFS 4.18.
 
 Each case asserts how the servers differ, so that a new version which behaves otherwise is noticed, and that the broker's
 listing is right all the same. test_backup_objects.c shows that the descriptions need no conditional write.
 """
-
 import hashlib
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
+import pytest
 
-class Cases:
-    def __init__(self, program, s3):
-        self.program, self.s3 = program, s3
+from tests.support.programs import OBJECT_STORE_TEST
+
+pytestmark = pytest.mark.interop
+
+
+class TestListing:
+    @pytest.fixture(autouse=True)
+    def use_server(self, s3):
+        self.s3 = s3
 
     def put(self, *keys):
         for key in keys:
@@ -30,7 +36,7 @@ class Cases:
     def listed(self, folder):
         """Returns the names from object_store_list()."""
         settings = [f'{name}={value}' for name, value in self.s3.settings().items()]
-        return subprocess.check_output([self.program, '--list', folder, *settings], text=True).splitlines()
+        return subprocess.check_output([OBJECT_STORE_TEST, '--list', folder, *settings], text=True).splitlines()
 
     def only_on(self, kinds, is_observed):
         assert is_observed == (self.s3.kind in kinds), f'{self.s3.kind} has changed its behaviour'
@@ -122,10 +128,3 @@ class Cases:
         self.only_on(['minio', 'seaweedfs'], is_refused('PUT', 'condition/a', 'if-match', wrong))
         self.only_on(['seaweedfs'], is_refused('PUT', 'condition/b', 'if-match', wrong))
         self.only_on(['seaweedfs'], is_refused('DELETE', 'condition/a', 'if-match', wrong))
-
-
-def run_cases(program, s3):
-    for name, case in vars(Cases).items():
-        if name.startswith('test_'):
-            print(s3.kind, name, flush=True)
-            case(Cases(program, s3))

@@ -1,40 +1,40 @@
-#!/usr/bin/env python3
 """Tests third-party clients and Kafka's tools against a broker with TLS, SASL, ACLs and quotas.
-
-    secure_clients.py CLIENT...    java, librdkafka, kafka-python, franz-go or kafkajs
 
 Each client program takes a CA certificate, a PEM keystore, and one "NAME,ADDRESS,METHOD,SECRET" argument for each of METHODS. For
 all of them concurrently, it checks that it may not write to "forbidden-NAME", produces 0, 1, 2... to the topic NAME, consumes in
 the group NAME, and prints "NAME VALUE" for each record. It exits on any error, and otherwise runs until it is killed.
-
-The environment is that of three_broker_compatibility.py.
 """
 import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 
-from tests.interop.three_broker_compatibility import HERE, Tools, java_command
+import pytest
+
 from tests.support.certificates import Authority
 from tests.support.cluster import Broker, free_ports, read, wait_for
+from tests.support.downloads import INTEROP, go_command, node_command, python_command
+from tests.support.java import Tools, java_client
 from tests.support.kafka_client import Conn
 from tests.support.sasl_clients import AUDIENCE, ISSUER, PLAIN_MODULE, SigningKey, key_set
 from tests.support.secure_cluster_fixture import AUTHORIZER, PASSWORD, jaas
 
+pytestmark = pytest.mark.interop
+
 MECHANISMS = ('PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER')
 METHODS = ('TLS', 'MTLS') + MECHANISMS
-CACHE = os.environ['CACHE']
-PYTHON = [CACHE + '/python/bin/python', '-B', HERE + '/python/secure_client.py']
-CLIENTS = {'java': java_command('off') + ['SecureClient'], 'librdkafka': PYTHON + ['librdkafka'], 'kafka-python': PYTHON + ['kafka-python'],
-           'franz-go': [CACHE + '/go/bin/secure_client'], 'kafkajs': ['node', CACHE + '/node/secure_client.js']}
+CLIENTS = {'java': lambda: java_client('SecureClient'),
+           'librdkafka': lambda: python_command(INTEROP / 'python/secure_client.py', 'librdkafka'),
+           'kafka-python': lambda: python_command(INTEROP / 'python/secure_client.py', 'kafka-python'),
+           'franz-go': lambda: go_command('secure_client'),
+           'kafkajs': lambda: node_command('secure_client.js')}
 WITHOUT_REAUTHENTICATION = {'kafka-python'}  # As of version 2.2.15.
 
 
 class SecureBroker(Broker):
-    def __init__(self):
+    def __init__(self, tools):
         super().__init__()
-        self.authority, self.signing_key, self.tools = Authority(), SigningKey('key', 'RS256'), Tools()
+        self.authority, self.signing_key, self.tools = Authority(), SigningKey('key', 'RS256'), tools
         self.listeners = {name: 'localhost:%d' % port for name, port in zip(('TLS', 'MTLS', 'SASL', 'REAUTH'), free_ports(4))}
         advertised = ','.join('%s://%s' % item for item in self.listeners.items())
         plain_users = ' '.join('user_%s-PLAIN="%s"' % (client, PASSWORD) for client in CLIENTS)
@@ -67,7 +67,19 @@ class SecureBroker(Broker):
             assert conn.create_topic(name, 1, 1) == 0
 
 
-def check_client(broker, client):
+@pytest.fixture(scope='module')
+def broker():
+    with Tools() as tools:
+        node = SecureBroker(tools).start()
+        # The broker logs successful logins at the DEBUG level.
+        node.tool('Completed updating', 'ConfigCommand', '--alter --broker-logger 1 --add-config root=DEBUG')
+        yield node
+    assert node.stop() == 0, node.log()[-3000:]
+    assert not re.search(PASSWORD + '|eyJ[a-zA-Z0-9]{22}', node.log()), 'the log contains a password or a token'
+
+
+@pytest.mark.parametrize('client', CLIENTS)
+def test_client(broker, client):
     reauthenticates = client not in WITHOUT_REAUTHENTICATION
     users, cases = {}, []
     for method in METHODS:
@@ -82,7 +94,7 @@ def check_client(broker, client):
     keystore = broker.authority.issue('/CN=%s-MTLS' % client).keystore
     output = broker.write(client)
     with open(output, 'w') as out:
-        process = subprocess.Popen(CLIENTS[client] + [broker.authority.certificate, keystore] + cases, stdout=out)
+        process = subprocess.Popen(CLIENTS[client]() + [broker.authority.certificate, keystore] + cases, stdout=out)
 
     def consumed(name):
         assert process.poll() is None, '%s failed:\n%s' % (client, '\n'.join(re.findall('.*(?:WARN|ERROR).*', broker.log())[-10:]))
@@ -104,10 +116,9 @@ def check_client(broker, client):
     finally:
         process.kill()
         process.wait()
-    print('%s: %s%s' % (client, ', '.join(METHODS), ', re-authentication' * reauthenticates), flush=True)
 
 
-def check_tools_and_quota(broker):
+def test_tools_and_quota(broker):
     """Creates a user with ACLs and a quota, and removes each of them. Kafka's own producer shows the effects."""
     config = broker.write('ann.properties', 'bootstrap.servers=' + broker.listeners['SASL'], 'security.protocol=SASL_SSL',
                           'sasl.mechanism=SCRAM-SHA-512', 'sasl.jaas.config=' + jaas('ann'), *broker.authority.settings())
@@ -132,20 +143,3 @@ def check_tools_and_quota(broker):
     for entity, quota in (('--user-defaults --client app', 'consumer_byte_rate=5000'), ('--ip 192.0.2.1', 'connection_creation_rate=5')):
         broker.tool('Completed updating', 'ConfigCommand', '--alter %s --add-config %s' % (entity, quota))
         broker.tool(quota, 'ConfigCommand', '--describe ' + entity)
-    print('kafka-acls, kafka-configs and a produce quota work', flush=True)
-
-
-def main():
-    broker = SecureBroker().start()
-    # The broker logs successful logins at the DEBUG level.
-    broker.tool('Completed updating', 'ConfigCommand', '--alter --broker-logger 1 --add-config root=DEBUG')
-    for client in sys.argv[1:]:
-        check_client(broker, client)
-    check_tools_and_quota(broker)
-    broker.tools.close()
-    assert broker.stop() == 0, broker.log()[-3000:]
-    assert not re.search(PASSWORD + '|eyJ[a-zA-Z0-9]{22}', broker.log()), 'the log contains a password or a token'
-
-
-if __name__ == '__main__':
-    main()

@@ -1,12 +1,14 @@
-#!/usr/bin/env python3
 """Runs transactions and a KIP-848 consumer on three nodes with TLS, SCRAM and only the ACLs that security.md lists.
 
-The inter-broker user is not a super user, so marker and verification requests are authorized too. Needs confluent-kafka.
+The inter-broker user is not a super user, so marker and verification requests are authorized too.
 """
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+import pytest
 
 from tests.support.cluster import wait_for
+from tests.support.downloads import confluent_kafka
 from tests.support.secure_cluster_fixture import PASSWORD, SecureCluster, jaas
+
+pytestmark = pytest.mark.interop
 
 TIMEOUT = 60
 PARTITIONS = 3
@@ -43,17 +45,17 @@ def expect(consumer, value):
 def error_of(operation):
     try:
         operation(TIMEOUT)
-    except KafkaException as error:
+    except confluent_kafka.KafkaException as error:
         return error.args[0].code()
 
 
-def main():
+def test_coordinator_crash_with_minimal_acls():
     cluster = start_cluster()
     config = {'bootstrap.servers': cluster.bootstrap, 'log_level': 0, **dict(setting.split('=', 1) for setting in cluster.client_settings)}
-    assert error_of(Producer({**config, 'transactional.id': 'other'}).init_transactions) == KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-    consumer = Consumer({**config, 'group.id': 'billing', 'group.protocol': 'consumer', 'auto.offset.reset': 'earliest', 'enable.auto.commit': False})
+    assert error_of(confluent_kafka.Producer({**config, 'transactional.id': 'other'}).init_transactions) == confluent_kafka.KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+    consumer = confluent_kafka.Consumer({**config, 'group.id': 'billing', 'group.protocol': 'consumer', 'auto.offset.reset': 'earliest', 'enable.auto.commit': False})
     consumer.subscribe(['orders'])
-    producer = Producer({**config, 'transactional.id': 'shop'})
+    producer = confluent_kafka.Producer({**config, 'transactional.id': 'shop'})
     producer.init_transactions(TIMEOUT)
     write(producer, b'aborted')
     producer.abort_transaction(TIMEOUT)
@@ -72,12 +74,7 @@ def main():
 
     write(producer, b'fenced')
     cluster.command('transaction', 'abort', 'shop', '--confirm', 'shop')
-    assert error_of(producer.commit_transaction) == KafkaError._FENCED
+    assert error_of(producer.commit_transaction) == confluent_kafka.KafkaError._FENCED
     consumer.close()
     assert not any('to User:broker' in broker.log() for broker in cluster.brokers), cluster.logs()
     cluster.close()
-    print('transactions and the consumer protocol work on a secured cluster')
-
-
-if __name__ == '__main__':
-    main()

@@ -1,27 +1,24 @@
-#!/usr/bin/env python3
-"""Tests self-healing with software that does not have it.
-
-    self_healing.py kafka             kafka-reassign-partitions, and the way back to Apache Kafka (run.sh sets the environment)
-    self_healing.py COMMIT|PROGRAM    the way back to an older barnabasd
+"""Tests self-healing with software that does not have it: Kafka's tools, Kafka and an older barnabasd.
 
 The whole cluster goes back while a drain is running, once from the metadata log and once from a snapshot. It then comes
 forward one node at a time, and the drain must finish without a new command.
 """
 import json
-import os
-import re
 import struct
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-from tests.integration.rolling_upgrade import build_commit
-from tests.interop.three_broker_compatibility import Tools, checkpoints, java_command
-from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
+import pytest
+
+from tests.interop.mixed_cluster import SwitchedNode
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.kafka_client import Conn, text
 from tests.support.programs import BARNABAS, BARNABASD
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import THIS_BUILD
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
 
 PARTITIONS, BATCHES, DRAINED = 6, 5, 3
 TIMEOUT_S = 300
@@ -31,34 +28,9 @@ DESCRIBE_CONFIGS, ALTER_CONFIGS, ALTER_SELF_HEALING = 32, 33, 20004
 BROKER_RESOURCE, INVALID_REQUEST = 4, 42
 
 
-class Node(Broker):
-    program = BARNABASD
-
-    def arguments(self):
-        path = Path(self.root, 'server.properties')
-        path.write_text('\n'.join([*self.settings, 'log.dirs=' + self.data]))
-        return [*(java_command('info') + ['kafka.Kafka'] if self.program == 'kafka' else [self.program, '--config']), path]
-
-    def wait_ready(self, seconds=TIMEOUT_S):
-        def started():
-            assert self.process.poll() is None, self.log()[-5000:]
-            time.sleep(0.2)
-            return 'Kafka Server started' in self.log() or 'address' in self.out()
-        wait_for('node %d starts' % self.node_id, started, seconds)
-
-    def check_log(self):
-        fatal = r'Encountered.* fault|Failed to load metadata' if self.program == 'kafka' else r'\bERROR\b|runtime error'
-        errors = [line for line in self.log().splitlines() if re.search(fatal, line)]
-        assert not errors, errors[:10]
-
-    def snapshot(self):
-        names = checkpoints(self.data)
-        return Path(self.data, '__cluster_metadata-0', names[-1]).read_bytes() if names else b''
-
-
 class DrainingCluster(Cluster):
     """One move of the drain is running, too slowly to finish, and the others are waiting."""
-    broker_type = Node
+    broker_type = SwitchedNode
     console_options = ('--timeout', '60')
 
     def __init__(self, *settings):
@@ -109,17 +81,17 @@ class DrainingCluster(Cluster):
         assert done.returncode in (0, 1), done.stdout
         return '\n'.join(finding['problem'] for finding in json.loads(done.stdout)['findings'])
 
-    def replace(self, nodes, program):
+    def replace(self, nodes, software):
         for node in nodes:
             node.check_log()
             node.process.terminate()
         for node in nodes:
             assert node.process.wait(TIMEOUT_S) in (0, 143), node.log()[-5000:]
         for node in nodes:
-            node.program = program
+            node.software = software
             node.start(wait=False)
         for node in nodes:
-            node.wait_ready()
+            node.wait_ready(TIMEOUT_S)
 
     def await_snapshots(self, content):
         self.until('every snapshot has %r' % content, lambda: all(content in node.snapshot() for node in self.brokers))
@@ -131,8 +103,9 @@ class DrainingCluster(Cluster):
         self.close()
 
 
-def list_and_cancel():
-    cluster, tools = DrainingCluster(), Tools()
+@pytest.mark.interop
+def test_list_and_cancel(tools):
+    cluster = DrainingCluster()
     reassign = ['reassign.ReassignPartitionsCommand', '--bootstrap-server', cluster.bootstrap]
     partition = min(cluster.moving())
     tools(r't-%d: replicas: [\d,]+\. adding: [12]\. removing: %d\.' % (partition, DRAINED), *reassign, '--list')
@@ -141,16 +114,15 @@ def list_and_cancel():
     tools('Successfully cancelled partition reassignment for: t-%d' % partition, *reassign, '--cancel', '--reassignment-json-file', str(plan))
     cluster.configure('max.bytes.per.second=10000000')
     cluster.until('the other partitions have moved', lambda: cluster.undrained() == {partition})
-    cluster.replace([cluster.active_controller()], BARNABASD)
+    cluster.replace([cluster.active_controller()], THIS_BUILD)
     time.sleep(15)  # A repeated move would finish in this time.
     assert cluster.undrained() == {partition}
     tools('No partition reassignments found', *reassign, '--list')
-    tools.close()
     cluster.finish()
-    print('kafka-reassign-partitions listed and cancelled a move, which was not repeated', flush=True)
 
 
-def go_back_and_forward(program, from_snapshot):
+@pytest.mark.parametrize('from_snapshot', [False, True], ids=['log', 'snapshot'])
+def test_go_back_and_forward(other_software, from_snapshot):
     cluster = DrainingCluster(*['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
     problems = cluster.migration_problems(cluster.brokers[0])
     assert 'receives new replicas again' in problems and 'lose their throttle' in problems, problems
@@ -163,7 +135,7 @@ def go_back_and_forward(program, from_snapshot):
         assert not any(b'trigger=drain' in node.snapshot() for node in cluster.brokers)
 
     before = cluster.undrained()
-    cluster.replace(cluster.brokers, program)
+    cluster.replace(cluster.brokers, other_software)
     cluster.until('the running moves finish', lambda: not cluster.moving(), TIMEOUT_S)
     waiting = cluster.undrained()
     assert waiting and waiting < before, (waiting, before)
@@ -178,26 +150,10 @@ def go_back_and_forward(program, from_snapshot):
     active = cluster.active_controller()
     for node in sorted(cluster.brokers, key=lambda node: node is active):
         assert cluster.undrained() == waiting and not cluster.moving(), 'a mixed cluster must start no moves'
-        cluster.replace([node], BARNABASD)
+        cluster.replace([node], THIS_BUILD)
         cluster.wait_in_sync('t', PARTITIONS, 2, TIMEOUT_S)
         cluster.migration_problems(node)
     cluster.configure('max.bytes.per.second=10000000')
     cluster.until('the drain finishes', lambda: not cluster.undrained(), TIMEOUT_S)
     assert not cluster.can_use_every_broker('refused')
     cluster.finish()
-    print('went back to %s from %s, and forward again' % (program, 'a snapshot' if from_snapshot else 'the log'), flush=True)
-
-
-def main(program):
-    if program == 'kafka':
-        list_and_cancel()
-    elif not os.path.isfile(program):
-        program = build_commit(program)
-    for from_snapshot in False, True:
-        go_back_and_forward(program, from_snapshot)
-
-
-if __name__ == '__main__':
-    if len(sys.argv) != 2 or sys.argv[1].startswith('-'):
-        sys.exit(__doc__)
-    main(sys.argv[1])

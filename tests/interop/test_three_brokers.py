@@ -1,97 +1,31 @@
-#!/usr/bin/env python3
-"""Tests a three-broker cluster with third-party clients, Kafka's tools and Apache Kafka brokers.
-
-    three_broker_compatibility.py tools                 run Kafka's tools against each broker and controller
-    three_broker_compatibility.py failover CLIENT...    kill a broker under clients (java, python, go, node)
-    three_broker_compatibility.py apache                add a Kafka broker to a Barnabas cluster
-    three_broker_compatibility.py joins                 add a Barnabas broker to a Kafka cluster
-
-run.sh sets the environment: BARNABASD, SEQUENCE_PRODUCER, LOG_IMPORT, JARS (Kafka's jar directory), CLASSES
-(compiled Java tests) and CACHE (installed clients).
-"""
+"""Tests a three-broker cluster with third-party clients, Kafka's tools and Apache Kafka brokers."""
 import concurrent.futures
 import json
 import os
 import re
-import shutil
-import signal
 import subprocess
-import sys
-import tempfile
 import time
 
-import tests.support.cluster
-from tests.integration.test_multi_node_cluster import create
-from tests.support.cluster import LIVE, Broker, Cluster, free_ports
+import pytest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/asan/tests/integration/sequence_producer')
-LOG_IMPORT = os.environ.get('LOG_IMPORT', 'build/asan/tests/unit/log/read_log_from_kafka')
-JAVA = ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.showDateTime=true',
-        '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
+from tests.interop.mixed_cluster import (TRIMMED, Load, checkpoints, cluster_id_of, kafka_controller, kafka_errors, kafka_node, logs_of,
+                                         stop_all, stop_and_check)
+from tests.support.admin_requests import create
+from tests.support.cluster import Broker, Cluster
+from tests.support.downloads import INTEROP, go_command, node_command, python_command
+from tests.support.java import java, java_client
+from tests.support.programs import READ_LOG_FROM_KAFKA
+from tests.support.software import CLUSTER_ID
 
+pytestmark = pytest.mark.interop
 
-# These configs trim the metadata log quickly, so that a joining node must fetch a snapshot.
-TRIMMED = ('metadata.log.max.record.bytes.between.snapshots=1500', 'metadata.max.retention.bytes=1',
-           'internal.metadata.log.segment.bytes=20000', 'controller.quorum.fetch.snapshot.max.bytes=1000')
-
-
-def java_command(level):
-    path = os.environ['CLASSES'] + ':' + os.environ['JARS'] + '/*'
-    return JAVA + ['-Dorg.slf4j.simpleLogger.defaultLogLevel=' + level, '-cp', path]
-
-
-def java(level, *args, **options):
-    return subprocess.Popen(java_command(level) + list(args), **options)
-
-
-def checkpoints(data):
-    return sorted(name for name in os.listdir(os.path.join(data, '__cluster_metadata-0')) if name.endswith('.checkpoint'))
+FAILOVER_CLIENTS = ['python', 'go', 'java']  # README.md explains why 'node' is left out.
 
 
 def trim_metadata_log(servers):
     for i in range(10):
         assert create(servers.brokers[0], 'early%d' % i, 3, 2) == 0
     servers.until('metadata logs are trimmed', lambda: all('earlier records are covered by a snapshot' in b.log() for b in servers.brokers))
-
-
-class Tools:
-    """Kafka's command line tools, in one JVM."""
-
-    def __init__(self):
-        self.process = java('off', 'Tools', stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-
-    def call(self, name, *args):
-        """Runs a tool and returns (exit code, output)."""
-        name = name if name.startswith('kafka.') else 'org.apache.kafka.tools.' + name
-        self.process.stdin.write('\t'.join([name, *args]) + '\n')
-        self.process.stdin.flush()
-        output = []
-        for line in self.process.stdout:
-            if line.startswith('=== exit '):
-                return int(line.split()[2]), ''.join(output)
-            output.append(line)
-        raise AssertionError('the tools JVM exited: ' + ''.join(output))
-
-    def __call__(self, expected, name, *args, code=0):
-        """Runs a tool, checks its exit code and that its output matches `expected`, and returns the output."""
-        got, output = self.call(name, *args)
-        assert got == code and re.search(expected, output), '%s %s: exit %d, wanted %d and "%s":\n%s' % (
-            name, ' '.join(args), got, code, expected, output)
-        return output
-
-    def until(self, expected, name, *args, seconds=30):
-        end = time.monotonic() + seconds
-        while True:
-            output = self.call(name, *args)[1]
-            if re.search(expected, output):
-                return output
-            assert time.monotonic() < end, '%s %s: no "%s" within %d s:\n%s' % (name, ' '.join(args), expected, seconds, output)
-            time.sleep(0.3)
-
-    def close(self):
-        self.process.stdin.close()
-        assert self.process.wait(20) == 0
 
 
 def replicas_of_quorum(output):
@@ -127,9 +61,8 @@ def check_quorum(tools, where, servers, observers=()):
     assert len(directories) == len(rows) and 'A' * 22 not in directories, output
 
 
-def test_tools():
+def test_tools(tools):
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'num.partitions=2').start()
-    tools = Tools()
     bootstrap = ['--bootstrap-server', servers.bootstrap]
     tools.until('(?s)(id: [123] .*){3}', 'BrokerApiVersionsCommand', *bootstrap)
     # Every broker must forward admin requests, and every controller must serve DescribeQuorum.
@@ -181,7 +114,6 @@ def test_tools():
               '--describe', '--topic', topic)
     tools('does not exist|UNKNOWN_TOPIC', *elect, '--topic', 'nowhere', '--partition', '0', code=1)
     check_other_tool_options(servers, tools)
-    tools.close()
     stop_all(servers)
 
 
@@ -231,26 +163,27 @@ def check_other_tool_options(servers, tools):
     tools('Valid replica already elected', *unclean, '--topic', topic, '--partition', '3')
 
 
-def start_failover_client(client, *args):
-    """Starts the failover client for the given language."""
-    cache = os.environ.get('CACHE', '')
-    if client == 'java':
-        return java('error', 'FailoverClient', *args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    program = {'python': [cache + '/python/bin/python', '-B', os.path.join(HERE, 'python', 'failover_client.py')],
-               'go': [cache + '/go/bin/failover_client'], 'node': ['node', cache + '/node/failover_client.js']}[client]
-    return subprocess.Popen(program + list(args), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+def failover_command(client):
+    return {'java': lambda: java_client('FailoverClient', log_level='error'),
+            'python': lambda: python_command(INTEROP / 'python/failover_client.py'),
+            'go': lambda: go_command('failover_client'),
+            'node': lambda: node_command('failover_client.js')}[client]()
 
 
-def test_failover(*clients):
+def test_failover(tools, cleanup):
+    clients = {client: failover_command(client) for client in FAILOVER_CLIENTS}
     count, per_second = 5000, 500
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
                       'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=200').start()
-    tools = Tools()
     for client in clients:
         tools('Created topic', 'TopicCommand', '--bootstrap-server', servers.bootstrap, '--create', '--topic', client,
               '--partitions', '3')
-    running = [(client, start_failover_client(client, servers.bootstrap, client, 'group-' + client, str(count), str(per_second)))
-               for client in clients]
+    running = []
+    for client, command in clients.items():
+        process = cleanup.enter_context(subprocess.Popen([*command, servers.bootstrap, client, 'group-' + client, str(count), str(per_second)],
+                                                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        cleanup.callback(process.kill)
+        running.append((client, process))
 
     time.sleep(3)
     victim = servers.active_controller()
@@ -270,7 +203,6 @@ def test_failover(*clients):
                      'group-' + client)
         ends = re.findall(r'^group-%s +%s +\d +(\d+) +(\d+) +0 ' % (client, client), output, re.M)
         assert len(ends) == 3 and sum(int(committed) for committed, _ in ends) == count, output
-    tools.close()
     stop_all(servers)
 
 
@@ -278,92 +210,9 @@ def first_segment(data, topic, partition):
     return os.path.join(data, '%s-%d' % (topic, partition), '%020d.log' % 0)
 
 
-class Apache:
-    """An Apache Kafka node with two log directories."""
-
-    def __init__(self, node_id, cluster_id, tools, *settings, args=()):
-        self.node_id, self.process, self.starts = node_id, None, 0
-        self.port, = free_ports(1)
-        self.address = '127.0.0.1:%d' % self.port
-        self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        self.data = [os.path.join(self.root, name) for name in ('data-a', 'data-b')]
-        self.settings = os.path.join(self.root, 'server.properties')
-        listener = 'PLAINTEXT://' + self.address
-        with open(self.settings, 'w') as file:
-            file.write('\n'.join(['node.id=%d' % node_id, 'controller.listener.names=CONTROLLER', 'log.dirs=' + ','.join(self.data),
-                                  'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
-                                  'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', '']
-                                 + [setting.replace('LISTENER', listener).replace('ADDRESS', self.address) + '\n' for setting in settings]))
-        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *args)
-        LIVE.append(self)
-
-    def start(self):
-        self.starts += 1
-        self.log_path = os.path.join(self.root, 'log.%d' % self.starts)
-        with open(self.log_path, 'w') as log:
-            self.process = java('info', 'kafka.Kafka', self.settings, stdout=log, stderr=log)
-        end = time.monotonic() + 180
-        while 'Kafka Server started' not in self.log():
-            assert self.process.poll() is None and time.monotonic() < end, 'Apache Kafka did not start:\n' + self.log()[-5000:]
-            time.sleep(0.1)
-
-    def log(self):
-        return tests.support.cluster.read(self.log_path)
-
-    def segment(self, topic, partition):
-        """The path of the partition's first segment."""
-        return next(path for path in (first_segment(data, topic, partition) for data in self.data) if os.path.exists(path))
-
-    def errors(self):
-        """Returns the logged errors, except those expected when a broker is killed."""
-        return [line for line in self.log().splitlines() if re.search(r'\] ERROR |\w*Exception\b', line)
-                and not re.search('onnection|DuplicateBrokerRegistration|Client was shutdown', line)]
-
-    def kill9(self):
-        self.process.kill()
-        self.process.wait()
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(60)
-
-    def close(self):
-        if self.process is not None:
-            self.kill9()
-        shutil.rmtree(self.root, ignore_errors=True)
-        LIVE.remove(self)
-
-
-class Load:
-    """An idempotent acks=all producer that sends consecutive numbers, alternating between two partitions."""
-
-    def __init__(self, bootstrap, topic):
-        self.bootstrap, self.topic = bootstrap, topic
-        self.acked = tempfile.NamedTemporaryFile('r', prefix='barnabas-test.')
-        with open(self.acked.name, 'w') as out:
-            self.process = subprocess.Popen([SEQUENCE_PRODUCER, bootstrap, topic, '1000000', '1000', '2'], stdout=out, stderr=subprocess.DEVNULL)
-        LIVE.append(self)
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        LIVE.remove(self)
-
-    def end(self):
-        """Stops the producer, checks that every record is stored once and in order, and returns the record count."""
-        end = time.monotonic() + 60
-        while len(tests.support.cluster.read(self.acked.name).split()) <= 2000 and time.monotonic() < end:
-            time.sleep(0.05)  # Let the producer reach 2000 acknowledged records before stopping it.
-        self.process.send_signal(signal.SIGTERM)
-        assert self.process.wait(60) == 0
-        numbers = sorted(int(line) for line in self.acked.read().split())
-        assert numbers == list(range(len(numbers))) and len(numbers) > 2000, len(numbers)
-        for partition in range(2):
-            done = subprocess.run(['kcat', '-b', self.bootstrap, '-C', '-t', self.topic, '-p', str(partition), '-o', 'beginning', '-e', '-q'],
-                                  capture_output=True, timeout=60, check=True)
-            read = [int(n) for n in done.stdout.split()]
-            assert read == numbers[partition::2], '%s-%d: %d records' % (self.topic, partition, len(read))
-        return len(numbers)
+def kafka_segment(node, topic, partition):
+    """Returns the path of the partition's first segment, in whichever log directory has it."""
+    return next(filter(os.path.exists, (first_segment(data, topic, partition) for data in (node.data, *node.more_dirs))))
 
 
 def check_same(paths):
@@ -402,22 +251,19 @@ def check_groups(tools, bootstrap, topic, count, coordinator):
         assert sum(int(n) for n in committed) == count, 'group of broker %s: %s' % (leaders[str(partition)], output)
 
 
-def test_kafka_joins_barnabas():
+def test_kafka_joins_barnabas(tools):
     servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=2', 'offsets.topic.replication.factor=3',
                       'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', *TRIMMED).start()
-    tools = Tools()
     trim_metadata_log(servers)
-    cluster_id = re.search(r'^cluster\.id=(.+)$', tests.support.cluster.read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M)
-    apache = Apache(4, cluster_id.group(1), tools, 'process.roles=broker', 'listeners=LISTENER', 'min.insync.replicas=2',
-                    'controller.quorum.voters=' + ','.join('%d@%s' % (b.node_id, b.controller_address) for b in servers.brokers),
-                    'offsets.topic.replication.factor=3')
+    apache = kafka_node(4, 'broker', 'min.insync.replicas=2', 'controller.quorum.voters=' + servers.voters, 'offsets.topic.replication.factor=3')
+    apache.cluster_id = cluster_id_of(servers.brokers[0])
     apache.start()
     at = ['--bootstrap-server', servers.bootstrap]
     tools.until(r'id: 4 ', 'BrokerApiVersionsCommand', *at)
     check_quorum(tools, at, servers, observers=[4])
-    fetched = [name for name in checkpoints(apache.data[0]) if not name.startswith('0' * 20)]
-    assert fetched and fetched[0][:20] + '.log' in os.listdir(os.path.join(apache.data[0], '__cluster_metadata-0')), fetched
-    read = subprocess.run(java_command('off') + ['org.apache.kafka.tools.DumpLogSegments', '--cluster-metadata-decoder', '--files', os.path.join(
+    fetched = [name for name in checkpoints(apache.data) if not name.startswith('0' * 20)]
+    assert fetched and fetched[0][:20] + '.log' in os.listdir(os.path.join(apache.data, '__cluster_metadata-0')), fetched
+    read = subprocess.run(java(log_level='off') + ['org.apache.kafka.tools.DumpLogSegments', '--cluster-metadata-decoder', '--files', os.path.join(
         servers.brokers[0].data, '__cluster_metadata-0', checkpoints(servers.brokers[0].data)[-1])], capture_output=True, text=True)
     for word in ('SnapshotHeader', 'FEATURE_LEVEL_RECORD', 'REGISTER_BROKER_RECORD', 'REGISTER_CONTROLLER_RECORD', 'TOPIC_RECORD',
                  'PARTITION_RECORD', 'SnapshotFooter'):
@@ -442,14 +288,13 @@ def test_kafka_joins_barnabas():
     tools.until(isr % ('[24]', '[234]'), *describe)
     count = load.end()
     for partition, replicas in enumerate(([1, 4, 2], [4, 2, 3])):
-        check_same([apache.segment('mixed', partition) if n == 4 else first_segment(servers.broker(n).data, 'mixed', partition)
+        check_same([kafka_segment(apache, 'mixed', partition) if n == 4 else first_segment(servers.broker(n).data, 'mixed', partition)
                     for n in replicas])
     check_groups(tools, servers.bootstrap, 'mixed', count, '4')
-    assert not apache.errors(), apache.errors()[:10]
+    assert not kafka_errors(apache), kafka_errors(apache)[:10]
     assert any('broker 4 assigned log directories to' in output for broker in servers.brokers for output in logs_of(broker))
     assert apache.stop() in (0, 143), apache.log()[-3000:]
     check_log_import(apache, 'mixed', (0, 1), count)
-    tools.close()
     stop_all(servers)
 
 
@@ -457,8 +302,8 @@ def check_log_import(apache, topic, partitions, count):
     """Checks that Barnabas opens Kafka's cleanly closed logs without recovery and finds every record."""
     found = 0
     for partition in partitions:
-        data = os.path.dirname(os.path.dirname(apache.segment(topic, partition)))
-        output = subprocess.run([LOG_IMPORT, data, topic, str(partition)], capture_output=True, text=True)
+        data = os.path.dirname(os.path.dirname(kafka_segment(apache, topic, partition)))
+        output = subprocess.run([READ_LOG_FROM_KAFKA, data, topic, str(partition)], capture_output=True, text=True)
         assert output.returncode == 0, output.stderr
         start, end, records, recovered, cut = [int(word) for word in output.stdout.split()]
         assert (start, end, recovered, cut) == (0, records, 0, 0), output.stdout
@@ -477,18 +322,14 @@ def check_new_topics(apache, ours, prefix):
             time.sleep(0.05)
         for partition in range(2):
             subprocess.run(['kcat', '-b', ours.address, '-P', '-t', topic, '-p', str(partition)], input=b'x', timeout=25, check=True)
-            check_same([apache.segment(topic, partition), first_segment(ours.data, topic, partition)])
+            check_same([kafka_segment(apache, topic, partition), first_segment(ours.data, topic, partition)])
 
 
-def test_barnabas_joins_kafka():
+def test_barnabas_joins_kafka(tools):
     """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
-    tools = Tools()
-    controller = '127.0.0.1:%d' % free_ports(1)[0]
-    cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
-    apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
-                    'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000')
-    apache.start()
-    ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
+    apache = kafka_controller('broker,controller', 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000').start()
+    controller = apache.controller_address
+    ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + CLUSTER_ID,
                   'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4',
                   'offsets.topic.replication.factor=2').start()
     at = ['--bootstrap-server', ours.address]
@@ -513,39 +354,10 @@ def test_barnabas_joins_kafka():
     tools.until(isr % (1, '[12]'), *describe)
     count = load.end()
     for partition in range(2):
-        check_same([apache.segment('mixed', partition), first_segment(ours.data, 'mixed', partition)])
+        check_same([kafka_segment(apache, 'mixed', partition), first_segment(ours.data, 'mixed', partition)])
     check_groups(tools, ours.address, 'mixed', count, '2')
-    assert not apache.errors(), apache.errors()[:10]
+    assert not kafka_errors(apache), kafka_errors(apache)[:10]
     # Registration is rejected until the killed broker's session expires, which may precede a slow restart. The retries must back off.
     assert ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
-    tools.close()
     stop_and_check(ours)
     assert apache.stop() in (0, 143), apache.log()[-3000:]
-
-
-def logs_of(broker):
-    """Returns the broker's log output, as one string for each time that it was started."""
-    return [tests.support.cluster.read(os.path.join(broker.root, 'log.%d' % start)) for start in range(1, broker.starts + 1)]
-
-
-def stop_and_check(broker):
-    """Stops the broker and checks its exit code and that it logged no errors or sanitizer reports."""
-    assert broker.stop() == 0, broker.log()[-5000:]
-    for output in logs_of(broker):
-        errors = [line for line in output.splitlines() if re.search(r'\bERROR\b|runtime error', line)]
-        assert not errors, errors[:20]
-
-
-def stop_all(servers):
-    for broker in servers.brokers:
-        stop_and_check(broker)
-    servers.close()
-
-
-TESTS = {'tools': test_tools, 'failover': test_failover, 'apache': test_kafka_joins_barnabas, 'joins': test_barnabas_joins_kafka}
-
-if __name__ == '__main__':
-    if len(sys.argv) < 2 or sys.argv[1] not in TESTS:
-        sys.exit(__doc__)
-    TESTS[sys.argv[1]](*sys.argv[2:])
-    print('OK')

@@ -1,50 +1,35 @@
-#!/usr/bin/env python3
-"""Checks that barnabasd, and Apache Kafka 4.4.0 with Aiven's plug-in, can use each other's remote segments.
-
-    tiered_migration.py swap     the two take turns on one data directory and one store, with compression and encryption
-    tiered_migration.py mixed    a partition moves between them in one cluster, and so does the metadata topic
-
-run.sh sets the environment.
-"""
+"""Checks that barnabasd, and Apache Kafka 4.4.0 with Aiven's plug-in, can use each other's remote segments."""
 import itertools
 import os
 import re
 import subprocess
-import sys
 import time
-import types
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+import pytest
 
-from tests.interop.differential.broker_fixtures import CLUSTER_ID, TIMEOUT_MS, Connection, apache_kafka_fixture, cluster_fixture
+from tests.interop.differential.broker_fixtures import TIMEOUT_MS
 from tests.interop.differential.tiered_fixture import Store, local_segments
-from tests.support.protocol_codec import load_apis
+from tests.interop.mixed_cluster import call
+from tests.support.cluster import Broker, Cluster, read, wait_for
+from tests.support.downloads import confluent_kafka
+from tests.support.programs import BARNABASD
+from tests.support.software import CLUSTER_ID, KAFKA
 
-JARS = apache_kafka_fixture.JARS = os.environ['JARS']
-APIS = load_apis(JARS)
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
+
 TIMEOUT_S = 90
 TOPIC, METADATA_TOPIC = 'orders', '__remote_log_metadata'
 EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -2, -4, -5
 SETTINGS = ['transaction.state.log.num.partitions=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
             'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'log.cleaner.dedupe.buffer.size=2097152']
-STARTED = time.monotonic()
-# The records are later than the transaction markers, or else every lookup by time would end at the first marker.
-FIRST_TIMESTAMP_MS = int(time.time() + 1800) * 1000
 
 
 def log(message):
-    print('%4d s  %s' % (time.monotonic() - STARTED, message), flush=True)
+    print(time.strftime('%T'), message, flush=True)
 
 
-def wait_for(description, condition):
-    return cluster_fixture.wait_for(description, lambda: condition() or time.sleep(0.1), TIMEOUT_S)
-
-
-def call(node, api, version, **body):
-    connection = Connection(types.SimpleNamespace(apis=APIS, process=node))
-    with connection.socket:
-        connection.send(api, version, body)
-        return connection.receive()
+def until(description, condition):
+    return wait_for(description, lambda: condition() or time.sleep(0.1), TIMEOUT_S)
 
 
 def list_offset(node, timestamp):
@@ -53,7 +38,7 @@ def list_offset(node, timestamp):
         result = call(node, 'ListOffsets', 10, ReplicaId=-1, TimeoutMs=TIMEOUT_MS, Topics=[
             dict(Name=TOPIC, Partitions=[dict(Timestamp=timestamp)])])['Topics'][0]['Partitions'][0]
         return result['ErrorCode'] == 0 and result
-    return wait_for('node %d looks up timestamp %d' % (node.node_id, timestamp), attempt)['Offset']
+    return until('node %d looks up timestamp %d' % (node.node_id, timestamp), attempt)['Offset']
 
 
 def producer_ids(node):
@@ -62,7 +47,7 @@ def producer_ids(node):
 
 
 def check_log(node):
-    is_kafka = isinstance(node, apache_kafka_fixture.ApacheBroker)
+    is_kafka = node.software.is_kafka
     pattern = r'ERROR .*(\.remote\.|tieredstorage|remote log|remote storage)' if is_kafka else r'\bERROR\b|runtime error'
     errors = [line for line in node.log().splitlines() if re.search(pattern, line)]
     assert not errors, '\n'.join(errors[:10])
@@ -71,7 +56,7 @@ def check_log(node):
 def stop(node):
     check_log(node)
     assert node.stop(TIMEOUT_S) in (0, 143), node.log()[-3000:]
-    verify = subprocess.run([cluster_fixture.BARNABASD, 'verify', node.data], capture_output=True, text=True)
+    verify = subprocess.run([BARNABASD, 'verify', node.data], capture_output=True, text=True)
     assert verify.returncode == 0, verify.stdout + verify.stderr
 
 
@@ -82,6 +67,8 @@ class History:
         self.store, self.numbers = store, itertools.count()
         self.offsets, self.aborted, self.start = {}, set(), 0
         self.objects = set()
+        # The records are later than the transaction markers, or else every lookup by time would end at the first marker.
+        self.first_timestamp_ms = int(time.time() + 1800) * 1000
 
     def create_topic(self, node):
         configs = {'remote.storage.enable': 'true', 'internal.segment.bytes': '2048', 'index.interval.bytes': '500', 'retention.ms': '-1',
@@ -97,14 +84,14 @@ class History:
             def delivered(error, message, number=number):
                 assert not error, error
                 self.offsets[number] = message.offset()
-            producer.produce(TOPIC, '%-200d' % number, partition=0, timestamp=FIRST_TIMESTAMP_MS + number, on_delivery=delivered)
+            producer.produce(TOPIC, '%-200d' % number, partition=0, timestamp=self.first_timestamp_ms + number, on_delivery=delivered)
         assert producer.flush(TIMEOUT_S) == 0
         return numbers
 
     def write(self, node):
         """Writes an aborted transaction whose marker is in a later segment and a committed one, and waits until both are only remote."""
         config = {'bootstrap.servers': node.address, 'batch.num.messages': 1, 'log_level': 0}
-        transactional, plain = Producer({**config, 'transactional.id': 'shop-%d' % len(self.offsets)}), Producer(config)
+        transactional, plain = confluent_kafka.Producer({**config, 'transactional.id': 'shop-%d' % len(self.offsets)}), confluent_kafka.Producer(config)
         transactional.init_transactions(TIMEOUT_S)
         for end in transactional.abort_transaction, transactional.commit_transaction:
             transactional.begin_transaction()
@@ -113,13 +100,13 @@ class History:
             end(TIMEOUT_S)
             self.aborted.update(numbers if end == transactional.abort_transaction else [])
         self.produce(plain, 16)
-        wait_for('only the active segment is local', lambda: len(local_segments(node, TOPIC, 0)) == 1)
+        until('only the active segment is local', lambda: len(local_segments(node, TOPIC, 0)) == 1)
         self.objects = self.store.objects(TOPIC)
 
     def read(self, node, isolation, count):
-        consumer = Consumer({'bootstrap.servers': node.address, 'group.id': 'unused', 'enable.auto.commit': False, 'isolation.level': isolation,
-                             'auto.offset.reset': 'error', 'check.crcs': True, 'log_level': 0})
-        consumer.assign([TopicPartition(TOPIC, 0, self.start)])
+        consumer = confluent_kafka.Consumer({'bootstrap.servers': node.address, 'group.id': 'unused', 'enable.auto.commit': False, 'isolation.level': isolation,
+                                             'auto.offset.reset': 'error', 'check.crcs': True, 'log_level': 0})
+        consumer.assign([confluent_kafka.TopicPartition(TOPIC, 0, self.start)])
         records = []
 
         def poll():
@@ -127,7 +114,7 @@ class History:
                 assert not message.error(), message.error()
                 records.append((int(message.value()), message.offset()))
             return len(records) >= count
-        wait_for('%d records with %s' % (count, isolation), poll)
+        until('%d records with %s' % (count, isolation), poll)
         consumer.close()
         return records
 
@@ -136,10 +123,10 @@ class History:
         assert list_offset(node, EARLIEST) == self.start
         local_start = list_offset(node, EARLIEST_LOCAL)
         assert local_start > self.start
-        wait_for('the tiered offsets are known', lambda: list_offset(node, LATEST_TIERED) == local_start - 1)
+        until('the tiered offsets are known', lambda: list_offset(node, LATEST_TIERED) == local_start - 1)
         records = sorted((number, offset) for number, offset in self.offsets.items() if offset >= self.start)
         for number, offset in records[::9]:
-            assert list_offset(node, FIRST_TIMESTAMP_MS + number) == offset, (number, offset)
+            assert list_offset(node, self.first_timestamp_ms + number) == offset, (number, offset)
         committed = [record for record in records if record[0] not in self.aborted]
         for isolation, expected in ('read_uncommitted', records), ('read_committed', committed):
             received = self.read(node, isolation, len(expected))
@@ -153,11 +140,11 @@ class History:
         self.objects = {path for path in self.objects if int(os.path.basename(path)[:20]) != bases[0]}
         result = call(node, 'DeleteRecords', 2, TimeoutMs=TIMEOUT_MS, Topics=[dict(Name=TOPIC, Partitions=[dict(Offset=self.start)])])
         assert result['Topics'][0]['Partitions'][0]['ErrorCode'] == 0, result
-        wait_for('the first segment is deleted', lambda: self.store.objects(TOPIC) == self.objects)
+        until('the first segment is deleted', lambda: self.store.objects(TOPIC) == self.objects)
 
     def delete_topic(self, node):
         assert call(node, 'DeleteTopics', 5, TopicNames=[TOPIC], TimeoutMs=TIMEOUT_MS)['Responses'][0]['ErrorCode'] == 0
-        wait_for('all objects are deleted', lambda: not self.store.objects(TOPIC))
+        until('all objects are deleted', lambda: not self.store.objects(TOPIC))
 
 
 def key_pair_settings(directory):
@@ -168,15 +155,16 @@ def key_pair_settings(directory):
         'key.pair.id=main', 'key.pairs=main', 'key.pairs.main.private.key.file=' + private, 'key.pairs.main.public.key.file=' + public)]
 
 
-def swap():
-    store = Store(JARS, metadata_partitions=3)
-    cluster = apache_kafka_fixture.ApacheCluster(1, *SETTINGS, *store.settings, *key_pair_settings(store.root),
-                                                 'rsm.config.encryption.enabled=true', 'rsm.config.compression.enabled=true',
-                                                 'rsm.config.custom.metadata.fields.include=REMOTE_SIZE,OBJECT_PREFIX,OBJECT_KEY')
+def test_swap():
+    """The two take turns on one data directory and one store, with compression and encryption."""
+    store = Store(metadata_partitions=3)
+    cluster = Cluster(1, *SETTINGS, *store.settings, *key_pair_settings(store.root),
+                      'rsm.config.encryption.enabled=true', 'rsm.config.compression.enabled=true',
+                      'rsm.config.custom.metadata.fields.include=REMOTE_SIZE,OBJECT_PREFIX,OBJECT_KEY', software=KAFKA)
     kafka, history = cluster.brokers[0], History(store)
 
     def barnabas(*settings):
-        node = cluster_fixture.Broker(*kafka.settings, *settings, data_dir=kafka.data)
+        node = Broker(*kafka.settings, *settings, data_dir=kafka.data)
         node.port, node.address = kafka.port, kafka.address
         return node
 
@@ -191,7 +179,7 @@ def swap():
             history.delete_first_segment(node)
         earlier = history.objects
         history.write(node)
-        manifests = [cluster_fixture.read(path) for path in history.objects - earlier if path.endswith('.rsm-manifest')]
+        manifests = [read(path) for path in history.objects - earlier if path.endswith('.rsm-manifest')]
         assert {('"encryption"' in text, '"compression":true' in text) for text in manifests} == {(encrypts, node is kafka)}, manifests
         history.verify(node)
         log('%s has added %d remote segments, and serves all %d' % (name, len(manifests), len(history.objects) // 3))
@@ -210,23 +198,22 @@ def reassign(barnabas, topic, replicas_by_partition):
         return all((one['LeaderId'], sorted(one['IsrNodes'])) == (replicas_by_partition[i][0], sorted(replicas_by_partition[i]))
                    for i, one in partitions().items())
 
-    wait_for('topic %s exists' % topic, lambda: len(partitions()) == len(replicas_by_partition))
+    until('topic %s exists' % topic, lambda: len(partitions()) == len(replicas_by_partition))
     response = call(barnabas, 'AlterPartitionReassignments', 0, TimeoutMs=TIMEOUT_MS, Topics=[dict(Name=topic, Partitions=[
         dict(PartitionIndex=i, Replicas=replicas) for i, replicas in enumerate(replicas_by_partition)])])
     assert not any(one['ErrorCode'] for one in response['Responses'][0]['Partitions']), response
-    wait_for('topic %s is reassigned' % topic, is_complete)
+    until('topic %s is reassigned' % topic, is_complete)
 
 
-def mixed():
-    store = Store(JARS)
-    cluster = cluster_fixture.Cluster(1, *SETTINGS, *store.settings, 'cluster.id=' + CLUSTER_ID, 'broker.session.timeout.ms=60000',
-                                      'replica.lag.time.max.ms=60000')
+def test_mixed_cluster():
+    """A partition moves between them in one cluster, and so does the metadata topic."""
+    store = Store()
+    cluster = Cluster(1, *SETTINGS, *store.settings, 'cluster.id=' + CLUSTER_ID, 'broker.session.timeout.ms=60000',
+                      'replica.lag.time.max.ms=60000')
     barnabas, history = cluster.brokers[0].start(), History(store)
     history.create_topic(barnabas)
     history.write(barnabas)
-    kafka = apache_kafka_fixture.ApacheBroker('node.id=2', 'process.roles=broker', 'controller.quorum.voters=1@' + barnabas.controller_address,
-                                              *SETTINGS, *store.settings)
-    kafka.settings.append('listeners=PLAINTEXT://' + kafka.address)
+    kafka = Broker('node.id=2', 'process.roles=broker', 'controller.quorum.voters=' + cluster.voters, *SETTINGS, *store.settings, software=KAFKA)
     kafka.start()
     for source, target in (barnabas, kafka), (kafka, barnabas), (barnabas, kafka):
         # The target writes its metadata through the other kind of broker.
@@ -246,9 +233,3 @@ def mixed():
     stop(kafka)
     stop(barnabas)
     cluster.close()
-
-
-if __name__ == '__main__':
-    if sys.argv[1:] not in (['swap'], ['mixed']):
-        sys.exit(__doc__)
-    {'swap': swap, 'mixed': mixed}[sys.argv[1]]()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs three brokers with tiered storage on a real S3 server, and kills brokers and the server while a producer writes.
 
 Every acknowledged record must stay readable, the console must report the outage, a new replica must skip the tiered segments,
@@ -7,14 +6,17 @@ and no object may be left at the end. BARNABAS_S3_SERVER selects the server (see
 import contextlib
 import os
 import re
-import sys
 import threading
 import time
+
+import pytest
 
 from tests.support.cluster import Cluster
 from tests.support.record_batch_builder import batch_of
 from tests.support.retrying_client import Client, fast_crc32c
-from tests.support.s3_server import S3Server, ServerMissing
+from tests.support.s3_server import S3Server
+
+pytestmark = pytest.mark.interop
 
 MIB = 1 << 20
 BATCH_BYTES = 250000
@@ -141,17 +143,8 @@ class Scenario:
             assert broker.process.wait(60) == 0, broker.log()[-4000:]
 
 
-def main():
-    try:
-        server = S3Server()
-    except ServerMissing as error:
-        print('SKIPPED: %s' % error)
-        sys.exit(77)
-    with server as s3:
+def test_brokers_and_store_are_killed():
+    with S3Server() as s3:
         settings = ['%s=%s' % pair for pair in s3.settings().items()]
         with contextlib.closing(Cluster(3, *settings, *SETTINGS)) as cluster:
             Scenario(cluster.start(), s3).run()
-
-
-if __name__ == '__main__':
-    main()

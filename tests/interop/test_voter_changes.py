@@ -1,21 +1,18 @@
-#!/usr/bin/env python3
-"""Adds and removes metadata quorum voters with Kafka's tools (KIP-853), and checks the resulting logs.
-
-It needs the same environment variables as three_broker_compatibility.py.
-"""
+"""Adds and removes metadata quorum voters with Kafka's tools (KIP-853), and checks the resulting logs."""
 import os
 import re
 import shutil
 import signal
-import subprocess
 
-from tests.integration.test_multi_node_cluster import create
-from tests.interop.three_broker_compatibility import Apache, Tools
+import pytest
+
+from tests.interop.mixed_cluster import cluster_id_of, kafka_errors, kafka_node
+from tests.support.admin_requests import create
 from tests.support.cluster import Broker, Cluster, free_ports, read
-from tests.support.programs import BARNABASD
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 KRAFT_VERSION = r'kraft.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: %d'
-CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
 
 
 class Node(Broker):
@@ -30,11 +27,6 @@ class Node(Broker):
         self.properties = os.path.join(self.root, 'server.properties')
         with open(self.properties, 'w') as file:
             file.write('\n'.join(self.settings + ['log.dirs=' + self.data, '']))
-
-    def format(self, *args):
-        subprocess.run([BARNABASD, 'format', *self.arguments()[1:], '--cluster-id', CLUSTER_ID, *args], check=True,
-                       capture_output=True)
-        return self
 
     def directory(self):
         return re.search(r'^directory\.id=(.+)$', read(os.path.join(self.data, 'meta.properties')), re.M).group(1)
@@ -53,7 +45,7 @@ def metadata_files(data, suffix):
     return sorted(os.path.join(root, name) for name in os.listdir(root) if name.endswith(suffix))
 
 
-def test_add_and_remove(tools):
+def add_and_remove_voters(tools):
     ports = free_ports(6)
     bootstrap = ','.join('127.0.0.1:%d' % port for port in ports[3:])
     nodes = [Node(i + 1, (ports[i], ports[3 + i]), bootstrap) for i in range(3)]
@@ -109,16 +101,14 @@ def test_add_and_remove(tools):
     return nodes, status
 
 
-def test_kafka_voter(tools, nodes, status):
+def add_kafka_voter(tools, nodes, status):
     """Adds a Kafka controller as a voter, and checks that it sustains the quorum when the leader is killed."""
     bootstrap = next(s for s in nodes[0].settings if s.startswith('controller.quorum.bootstrap.servers='))
-    apache = Apache(9, CLUSTER_ID, tools, 'process.roles=controller', bootstrap, 'listeners=CONTROLLER://ADDRESS',
-                    args=['--no-initial-controllers'])
-    apache.start()
+    apache = kafka_node(9, 'controller', bootstrap).format('--no-initial-controllers').start()
     tools.until(r'CurrentObservers:.*"id": 9\b', *status)
     # Retry add-controller, which is rejected until the new controller has caught up.
-    tools.until('Added controller 9', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, '--command-config', apache.settings,
-                'add-controller')
+    tools.until('Added controller 9', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, '--command-config',
+                apache.software.write_properties(apache), 'add-controller')
     output = tools.until(r'CurrentVoters:.*"id": 9\b', *status)
     assert len(voters(output)) == 3, output
     gone = nodes[int(re.search(r'LeaderId: +(\d)', output).group(1)) - 1]
@@ -133,7 +123,7 @@ def test_kafka_voter(tools, nodes, status):
     tools.until('Removed|is not a voter|not part of|VoterNotFound', 'MetadataQuorumCommand', '--bootstrap-server', left.address, 'remove-controller',
                 '--controller-id', '9', '--controller-directory-id', directory)
     tools.until(r'LeaderId: +[123]\b(?s:.*)CurrentObservers:.*"id": 9\b', *status)
-    assert not [line for line in apache.errors() if 'Fatal' in line], apache.errors()[:10]
+    assert not [line for line in kafka_errors(apache) if 'Fatal' in line], kafka_errors(apache)[:10]
     apache.close()
 
 
@@ -146,10 +136,10 @@ def test_upgrade_from_static(tools):
     tools.until(KRAFT_VERSION % 1, 'FeatureCommand', *at, 'describe')
     servers.broker(2).kill9()
     servers.broker(2).start()
-    cluster_id = re.search(r'^cluster\.id=(.+)$', read(os.path.join(servers.brokers[0].data, 'meta.properties')), re.M).group(1)
     ports = tuple(free_ports(2))
     fourth = Node(4, ports, ','.join(b.controller_address for b in servers.brokers))
-    fourth.format('--no-initial-controllers', '--cluster-id', cluster_id).start()
+    fourth.cluster_id = cluster_id_of(servers.brokers[0])
+    fourth.format('--no-initial-controllers').start()
     tools.until('Added controller 4', 'MetadataQuorumCommand', *at, '--command-config', fourth.properties, 'add-controller')
     output = tools('CurrentVoters', 'MetadataQuorumCommand', *at, 'describe', '--status')
     assert voters(output) == [1, 2, 3, 4], output
@@ -158,18 +148,11 @@ def test_upgrade_from_static(tools):
     servers.close()
 
 
-def main():
-    tools = Tools()
-    nodes, status = test_add_and_remove(tools)
-    test_kafka_voter(tools, nodes, status)
+def test_dynamic_quorum(tools):
+    nodes, status = add_and_remove_voters(tools)
+    add_kafka_voter(tools, nodes, status)
     for node in nodes:
         node.process.send_signal(signal.SIGTERM)
     for node in nodes:
         node.process.wait(60)
         assert 'runtime error' not in node.log() and 'AddressSanitizer' not in node.log(), node.log()[-3000:]
-    test_upgrade_from_static(tools)
-    tools.close()
-
-
-if __name__ == '__main__':
-    main()

@@ -61,7 +61,7 @@ def open_logs():
     return [node.log_section() for node in resources.OPEN if isinstance(node, Broker) and node.starts > 0]
 
 
-def wait_for(description, condition, seconds=60):
+def wait_for(description, condition, seconds=60, max_pause_s=0.25):
     """Polls until the condition returns a true value, and returns that value.
 
     A condition that starts a program takes CPU time from the nodes, so a slow condition is polled less often.
@@ -74,7 +74,7 @@ def wait_for(description, condition, seconds=60):
         if time.monotonic() > end:
             logs = ''.join('\n%s:\n%s' % (title, log[-2000:]) for title, log in open_logs())
             raise AssertionError('timed out after %d s waiting for: %s%s' % (seconds, description, logs))
-        time.sleep(min(0.02 + 4 * (time.monotonic() - started), 0.25))
+        time.sleep(min(0.02 + 4 * (time.monotonic() - started), max_pause_s))
 
 
 class LineCounter:

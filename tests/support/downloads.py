@@ -16,17 +16,13 @@ import sys
 import unittest
 from pathlib import Path
 
-INTEROP = Path(__file__).resolve().parents[1] / 'interop'
+from tests.support.programs import ROOT, need
+
+INTEROP = ROOT / 'tests/interop'
 CACHE = Path(os.environ.get('BARNABAS_INTEROP_CACHE') or
              Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache', 'barnabas-interop')).absolute()
 PYTHON_CLIENTS = ('confluent-kafka==2.12.2', 'kafka-python==2.2.15', 'cramjam==2.15.0', 'crc32c==2.9.post0')
 APICURIO = 'io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all'
-
-
-def need(*programs):
-    for program in programs:
-        if not shutil.which(program):
-            raise unittest.SkipTest('%s is not installed' % program)
 
 
 def run(*command, cwd=None):
@@ -126,7 +122,6 @@ class LazyModule:
 
 
 confluent_kafka = LazyModule('confluent_kafka')
-kafka_python = LazyModule('kafka')
 cramjam = LazyModule('cramjam')
 crc32c = LazyModule('crc32c')
 

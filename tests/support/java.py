@@ -8,10 +8,10 @@ from pathlib import Path
 
 from tests.support import downloads
 
-FAST_START = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData']
+FAST_START = ('-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData')
 # Tests favour a fast start. Benchmarks need Kafka's usual heap and collector, and the optimizing compiler.
-JVM_OPTIONS = ['-Xmx256m', *FAST_START, '-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
-BENCHMARK_JVM_OPTIONS = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:-UseDynamicNumberOfCompilerThreads']
+JVM_OPTIONS = ('-Xmx256m', *FAST_START, '-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS')
+BENCHMARK_JVM_OPTIONS = ('-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:-UseDynamicNumberOfCompilerThreads')
 
 
 def compiled(folder, jars=None):

@@ -1,5 +1,5 @@
 """A stateful mock of Kafka Connect's REST API. Comments that start with a version mark surprising behaviour of that version.
-tests/interop/connect_contract.py runs the same checks against this mock and a real worker.
+tests/interop/test_connect_contract.py runs the same checks against this mock and a real worker.
 
     connect = MockConnect()                       # connect.url, connect.close()
     connect.add('numbers', SOURCE, topic='t')

@@ -24,6 +24,9 @@ NETWORK_FAULT_INJECTOR = built('tests/integration/network_fault_injector')
 CLOCK_SHIFTER = built('tests/integration/libclock_shifter.so')
 DISK_FAILURE_INJECTOR = built('tests/integration/libdisk_failure_injector.so')
 HEAP_USAGE_REPORTER = built('tests/integration/libheap_usage_reporter.so')
+OBJECT_STORE_TEST = built('tests/unit/os/test_object_store')
+WRITE_LOG_FOR_KAFKA = built('tests/unit/log/write_log_for_kafka')
+READ_LOG_FROM_KAFKA = built('tests/unit/log/read_log_from_kafka')
 NAME_SERVER_STUB = built('tests/integration/libname_server_stub.so')
 
 

@@ -17,6 +17,7 @@ import uuid
 import zipfile
 
 from common.wire import schema
+from tests.support.downloads import kafka_jars
 from tests.support.programs import ROOT
 
 NUMBERS = {name: struct.Struct('>' + code) for name, code in dict(
@@ -214,12 +215,11 @@ class Api:
         return body
 
 
-def load_apis(jars):
-    """Returns {name: Api} from the kafka-clients jar in the directory `jars`."""
-    paths = glob.glob(os.path.join(jars, 'kafka-clients-*.jar'))
-    if len(paths) != 1:
-        raise SystemExit('%s holds %d kafka-clients jars instead of one; tests/interop/run.sh downloads it' % (jars, len(paths)))
-    with zipfile.ZipFile(paths[0]) as jar:
+@functools.cache
+def load_apis():
+    """Returns {name: Api} from Kafka's client jar, which is downloaded on first use."""
+    path, = glob.glob(os.path.join(kafka_jars(), 'kafka-clients-*.jar'))
+    with zipfile.ZipFile(path) as jar:
         texts = [jar.read(name).decode() for name in jar.namelist() if re.fullmatch(r'common/message/\w+\.json', name)]
     schemas = {spec['name']: spec for spec in (json.loads(re.sub(r'(?m)^\s*//.*', '', text)) for text in texts)}
     names = [name.removesuffix('Request') for name, spec in schemas.items()

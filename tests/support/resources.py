@@ -38,4 +38,14 @@ def close_all(resources=OPEN):
             stack.callback(close, resource)
 
 
+@contextlib.contextmanager
+def scope():
+    """Closes the resources that a block opens, for a loop that starts many nodes."""
+    earlier = set(OPEN)
+    try:
+        yield
+    finally:
+        close_all([resource for resource in OPEN if resource not in earlier])
+
+
 atexit.register(close_all)

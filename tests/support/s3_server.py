@@ -6,20 +6,21 @@
 BARNABAS_S3_SERVER selects the default kind. The programs come from the folder BARNABAS_S3_BIN, or else from conda-forge,
 which micromamba installs into the interop cache.
 """
-
 import hashlib
 import hmac
 import http.client
 import json
 import os
 import shutil
-import socket
 import ssl
 import subprocess
 import tempfile
 import time
 import urllib.parse
 from xml.etree import ElementTree
+
+from tests.support.cluster import free_ports
+from tests.support.downloads import conda_program
 
 # kind: (program, conda-forge package)
 SERVERS = {
@@ -34,41 +35,20 @@ SECRET_KEY = '0123456789abcdef' * 4
 BUCKET = 'tiered'
 REGION = 'us-east-1'
 START_TIMEOUT_SECONDS = 120
-
-
-class ServerMissing(Exception):
-    """The server is not installed and cannot be installed."""
+DEFAULT_KIND = os.environ.get('BARNABAS_S3_SERVER', 'minio')
 
 
 def find_program(kind):
     program, package = SERVERS[kind]
     if os.environ.get('BARNABAS_S3_BIN'):
         return os.path.join(os.environ['BARNABAS_S3_BIN'], program)
-    cache = os.environ.get('BARNABAS_INTEROP_CACHE') or os.path.expanduser('~/.cache/barnabas-interop')
-    prefix = os.path.join(cache, 's3-' + kind)
-    path = os.path.join(prefix, 'bin', program)
-    if not os.path.exists(path):
-        if not shutil.which('micromamba'):
-            raise ServerMissing(f'{program} is missing: install micromamba, or name its folder in BARNABAS_S3_BIN')
-        result = subprocess.run(['micromamba', 'create', '-q', '-y', '-p', prefix, '-c', 'conda-forge', '--override-channels', package],
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        if not os.path.exists(path):
-            raise ServerMissing(f'micromamba could not install {package}: {" ".join(result.stdout.split())[-300:]}')
-    return path
-
-
-def free_ports(count):
-    sockets = [socket.create_server(('127.0.0.1', 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+    return conda_program(program, package)
 
 
 class S3Server:
     def __init__(self, kind=None, secure=False):
         """`secure` gives MinIO a certificate, which is in ca_file, and a KMS key named 'tiered'."""
-        self.kind = kind or os.environ.get('BARNABAS_S3_SERVER', 'minio')
+        self.kind = kind or DEFAULT_KIND
         self.program = find_program(self.kind)
         self.dir = tempfile.mkdtemp(prefix='barnabas-s3-')
         self.data = os.path.join(self.dir, 'data')

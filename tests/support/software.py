@@ -4,12 +4,10 @@ import fcntl
 import os
 import subprocess
 
+from tests.support.java import JVM_OPTIONS, java
 from tests.support.programs import BARNABASD, ROOT
 
 CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw'
-# Tests favour a fast start. Benchmarks need Kafka's usual heap and collector, and the optimizing compiler.
-JVM_OPTIONS = ('-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1')
-BENCHMARK_JVM_OPTIONS = ('-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:-UseDynamicNumberOfCompilerThreads')
 KAFKA_DEFAULTS = ('controller.listener.names=CONTROLLER', 'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
                   'inter.broker.listener.name=PLAINTEXT', 'group.initial.rebalance.delay.ms=0')
 
@@ -41,7 +39,6 @@ class Barnabas:
 @dataclasses.dataclass(frozen=True)
 class Kafka:
     """Apache Kafka 4.x, which needs Java 17."""
-    jars: str = None  # The directory of the jars. By default they are downloaded on first use.
     jvm_options: tuple = JVM_OPTIONS
     class_path: tuple = ()  # Entries in addition to the jars.
     defaults: tuple = KAFKA_DEFAULTS  # A node's settings override these.
@@ -50,9 +47,7 @@ class Kafka:
 
     def java(self, *args):
         """Returns the command that runs a class or a source file with Kafka's jars."""
-        from tests.support.downloads import kafka_jars
-        class_path = ['%s/*' % (self.jars or kafka_jars()), *map(str, self.class_path)]
-        return ['java', *self.jvm_options, '-cp', ':'.join(class_path), *args]
+        return java(*args, options=self.jvm_options, class_path=self.class_path)
 
     def write_properties(self, node):
         """Returns the path of the node's server.properties."""

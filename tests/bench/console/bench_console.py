@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Benchmarks the console against a mock cluster, by default of 10,000 topics, 40,000 partitions and 2,000 groups.
 
-    tests/bench/console/bench_console [BUILD_DIR [TOPICS [GROUPS]]]
+    python3 -m tests.bench.console.bench_console [BUILD_DIR [TOPICS [GROUPS]]]
 
 Reports startup time, key-to-redraw latency with fast and slow brokers, terminal output per refresh, memory, CPU
 and request rate. The mock runs in a separate process, so its CPU time is excluded. The last step measures the
@@ -14,7 +13,6 @@ import pty
 import re
 import select
 import signal
-import socket
 import statistics
 import struct
 import subprocess
@@ -23,7 +21,11 @@ import tempfile
 import termios
 import time
 
-BUILD = sys.argv[1] if len(sys.argv) > 1 else 'build/release'
+from tests.support.cluster import Broker
+from tests.support.programs import BUILD
+from tests.support.software import Barnabas
+
+BUILD_DIR = sys.argv[1] if len(sys.argv) > 1 else str(BUILD)
 TOPICS = int(sys.argv[2]) if len(sys.argv) > 2 else 10000
 GROUPS = int(sys.argv[3]) if len(sys.argv) > 3 else 2000
 BROKERS = 6
@@ -46,7 +48,7 @@ def cpu_seconds(pid):
 
 class Mock:
     def __init__(self, path):
-        self.process = subprocess.Popen([BUILD + '/tests/support/mock_cluster', path], stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([BUILD_DIR + '/tests/support/mock_cluster', path], stdout=subprocess.PIPE, text=True)
         self.bootstrap = self.process.stdout.readline().strip()
 
     def counts(self):
@@ -72,7 +74,7 @@ class Console:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.environ.update(TERM='xterm-256color', LC_ALL='C.UTF-8', XDG_STATE_HOME=folder)
-            os.execv(BUILD + '/console/barnabas', ['barnabas', '-b', bootstrap])
+            os.execv(BUILD_DIR + '/console/barnabas', ['barnabas', '-b', bootstrap])
         fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack('HHHH', 50, 160, 0, 0))
         self.bytes = 0
 
@@ -136,12 +138,9 @@ def key_latency(console, count=40):
 
 def measure_polling_cost(folder, seconds=30):
     """Measures the CPU use of an idle broker, with and without a console showing the partitions view."""
-    with socket.socket() as free:
-        free.bind(('127.0.0.1', 0))
-        bootstrap = '127.0.0.1:%d' % free.getsockname()[1]
-    barnabas = [BUILD + '/console/barnabas', '-b', bootstrap]
-    broker = subprocess.Popen([BUILD + '/broker/barnabasd', '--data-dir', os.path.join(folder, 'data'), '--set', 'listeners=PLAINTEXT://' + bootstrap],
-                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    node = Broker(software=Barnabas(BUILD_DIR + '/broker/barnabasd')).start()
+    broker, bootstrap = node.process, node.address
+    barnabas = [BUILD_DIR + '/console/barnabas', '-b', bootstrap]
     subprocess.run(barnabas + ['cluster', 'check', '--wait', '--timeout', '30'], check=True, stdout=subprocess.DEVNULL)
     for i in range(TOPICS * 4 // 1000):
         subprocess.run(barnabas + ['topic', 'create', 'watched-%d' % i, '1000', '1'], check=True, stdout=subprocess.DEVNULL)

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Measures how current the console's lag figures are on a large, real cluster, and what that costs the brokers.
 
-    tests/bench/console/large_cluster                            # 100,000 partitions on barnabasd
-    APACHE_KAFKA_JARS=DIR tests/bench/console/large_cluster --kafka    # 10,000 partitions on Apache Kafka
+    python3 -m tests.bench.console.large_cluster            # 100,000 partitions on barnabasd
+    python3 -m tests.bench.console.large_cluster --kafka    # 10,000 partitions on Apache Kafka
 
 Topics have 100 partitions, of which at most 10 are active. In each step of the workload, every active partition and one
 that has been idle get a record, and every group commits the active partitions of its topic.
@@ -36,12 +35,13 @@ import termios
 import threading
 import time
 
-from tests.bench.broker_helpers import Usage, batch
-from tests.support import apache_kafka_fixture
-from tests.support.cluster import Cluster, view_command, wait_for
+from tests.bench.broker_helpers import BENCHMARK_KAFKA, Usage, wait_for
+from tests.support.cluster import Cluster, view_command
 from tests.support.kafka_client import Conn, text
 from tests.support.metrics_fixture import find_coordinator
 from tests.support.programs import BARNABAS
+from tests.support.record_batch_builder import batch
+from tests.support.software import THIS_BUILD
 from tests.support.workload_fixture import OFFSET_COMMIT, PRODUCE, by_topic, read_by_topic, sized
 
 TOPIC_PARTITIONS, ACTIVE_PER_TOPIC, TOPICS_PER_REQUEST = 100, 10, 20
@@ -307,11 +307,8 @@ def main():
     options.replicas = options.replicas or min(2 if options.kafka else 3, options.brokers)
     if not 0 < options.active <= options.partitions // TOPIC_PARTITIONS * ACTIVE_PER_TOPIC or min(options.groups, options.samples, options.refreshes) < 1:
         parser.error('--active must be at most a tenth of --partitions, and all counts must be positive')
-    if options.kafka and not apache_kafka_fixture.JARS:
-        parser.error('--kafka needs APACHE_KAFKA_JARS; tests/interop/kafka_jars.sh downloads them')
-    apache_kafka_fixture.JVM_OPTIONS = apache_kafka_fixture.BENCHMARK_JVM_OPTIONS
-    cluster_type = apache_kafka_fixture.ApacheCluster if options.kafka else Cluster
-    cluster = cluster_type(options.brokers, 'offsets.topic.replication.factor=%d' % options.replicas, 'log.index.size.max.bytes=4096')
+    cluster = Cluster(options.brokers, 'offsets.topic.replication.factor=%d' % options.replicas, 'log.index.size.max.bytes=4096',
+                      software=BENCHMARK_KAFKA if options.kafka else THIS_BUILD)
     try:
         return 0 if measure(cluster, options) else 1
     finally:

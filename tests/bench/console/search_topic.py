@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Compares `barnabas topic consume --key` with `kcat -C | grep` on one topic.
 
-Usage: tests/bench/console/search_topic [BUILD_DIR [MEGABYTES [PAIRS]]]    (defaults: build/release, 1000, 3)
+Usage: python3 -m tests.bench.console.search_topic [BUILD_DIR [MEGABYTES [PAIRS]]]    (defaults: build/release, 1000, 3)
 
 The topic has six partitions of uncompressed 500-byte JSON records, and one record has the key. kcat runs both with its
 defaults and tuned: printing only keys, without the pauses of its fetch queue. BARNABASD overrides the broker binary.
@@ -13,12 +12,14 @@ import sys
 import time
 
 from tests.bench import broker_helpers as helpers
+from tests.support.kafka_client import Conn
+from tests.support.programs import BUILD
 
 KEY = 'order-needle'
 
 
 def fill(address, megabytes):
-    with helpers.admin.Conn(address) as conn:
+    with Conn(address) as conn:
         assert conn.create_topic('orders', 6, 1) == 0
     megabyte = b''.join(b'order-%06d\t{"note":"%s"}\n' % (i, os.urandom(238).hex().encode()) for i in range(2000))
     with subprocess.Popen(['kcat', '-P', '-b', address, '-t', 'orders', '-K', '\t'], stdin=subprocess.PIPE) as kcat:
@@ -38,7 +39,7 @@ def measure(command):
     return time.monotonic() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024 / 1e6
 
 
-def main(build='build/release', megabytes='1000', pairs='3'):
+def main(build=str(BUILD), megabytes='1000', pairs='3'):
     broker = os.environ.get('BARNABASD', build + '/broker/barnabasd')
     with helpers.broker(broker, 'log.flush.interval.messages=9223372036854775807') as (_, address, _):
         fill(address, int(megabytes))

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Measures failover times on three combined broker/controller nodes on loopback.
 
-    tests/bench/failover/failover.py BUILD_DIR [RUNS] [PART...]        default: 20 runs of every part
+    python3 -m tests.bench.failover.failover [RUNS] [PART...]        default: 20 runs of every part
 
 leader      Time from SIGKILL of a partition leader until a record sent afterwards is acknowledged.
 controller  The same, for a leader that is also the active controller.
@@ -24,17 +23,15 @@ import subprocess
 import sys
 import time
 
-from tests.integration.test_reassign import reassign
+from tests.support.admin_requests import reassign
 from tests.support.cluster import Cluster, read
 from tests.support.kafka_client import Conn
+from tests.support.programs import BARNABASD, built
 
-BUILD = sys.argv[1] if len(sys.argv) > 1 else 'build/release'
-os.environ.setdefault('BARNABASD', os.path.join(BUILD, 'broker/barnabasd'))
-os.environ.setdefault('BARNABAS', os.path.join(BUILD, 'console/barnabas'))
-CLIENTS = {'builtin': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ()),
-           'no-951': (os.path.join(BUILD, 'tests/bench/failover/bench_producer'), ('no-951',)),
-           'librdkafka': (os.path.join(BUILD, 'tests/integration/history_producer'), ())}
-RUNS = int(sys.argv[2]) if len(sys.argv) > 2 else 20
+CLIENTS = {'builtin': (built('tests/bench/failover/bench_producer'), ()),
+           'no-951': (built('tests/bench/failover/bench_producer'), ('no-951',)),
+           'librdkafka': (built('tests/integration/history_producer'), ())}
+RUNS = int(sys.argv[1]) if len(sys.argv) > 1 else 20
 PER_SECOND = 500
 TOPIC = 'f'
 PARTITIONS = 3
@@ -369,6 +366,6 @@ def part_cost():
 PARTS = {'leader': part_leader, 'controller': part_controller, 'topics': part_topics, 'restart': part_restart,
          'elect': part_elect, 'return': part_return, 'cost': part_cost}
 if __name__ == '__main__':
-    print('%s, load average %s' % (os.environ['BARNABASD'], ' '.join(read('/proc/loadavg').split()[:3])), flush=True)
-    for part in sys.argv[3:] or PARTS:
+    print('%s, load average %s' % (BARNABASD, ' '.join(read('/proc/loadavg').split()[:3])), flush=True)
+    for part in sys.argv[2:] or PARTS:
         PARTS[part]()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures the seconds without acknowledgements that each fault in FAULTS costs. See tests/bench/README.md.
 
 Each trial starts three combined nodes with default settings and min.insync.replicas=2. Every node leads one partition of each
@@ -14,13 +13,14 @@ import statistics
 import sys
 import time
 
-import tests.support.cluster
-from tests.support import disk_image_fixture, netns_cluster_fixture
-from tests.support.cluster import wait_for
+from tests.bench.broker_helpers import wait_for
+from tests.support import disk_image_fixture, hosts, resources
+from tests.support.cluster import Cluster
 from tests.support.kafka_client import Conn
 from tests.support.light_traffic import Traffic
+from tests.support.programs import BARNABASD
+from tests.support.software import Barnabas
 
-os.environ.setdefault('NETWORK', 'build/release/tests/integration/network_fault_injector')
 NODES = 3
 CLIENTS = ('watching', 'waiting')
 SETTLE_S = 3
@@ -44,7 +44,7 @@ def freeze(cluster, victim):
 
 @contextlib.contextmanager
 def power_off(cluster, victim):
-    cluster.network.isolate(victim.node_id, [netns_cluster_fixture.CLIENTS] + peers_of(cluster, victim))
+    cluster.network.isolate(victim.node_id, [hosts.CLIENTS] + peers_of(cluster, victim))
     victim.kill9()
     yield
 
@@ -150,10 +150,10 @@ def choose_victim(cluster, on_controller):
     return next(broker for broker in cluster.brokers if (broker.node_id == controller) == on_controller)
 
 
-def run_trial(fault, on_controller, options):
+def run_trial(fault, on_controller, program, options):
     """Returns the longest gap of each client in seconds. A gap that had not ended is about options.limit."""
-    with contextlib.ExitStack() as cleanup:
-        cluster = cleanup.enter_context(contextlib.closing(netns_cluster_fixture.Cluster(NODES, 'min.insync.replicas=2', *options.set)))
+    with resources.scope(), contextlib.ExitStack() as cleanup:
+        cluster = Cluster(NODES, 'min.insync.replicas=2', *options.set, own_hosts=True, software=Barnabas(program))
         cleanup.enter_context(fault.prepare(cluster))
         for broker in cluster.brokers:
             cleanup.callback(lambda broker=broker: broker.process and broker.kill9())
@@ -174,7 +174,7 @@ def run_trial(fault, on_controller, options):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('faults', nargs='*', metavar='FAULT', help='default: all of ' + ', '.join(FAULTS))
-    parser.add_argument('--broker', default=tests.support.cluster.BARNABASD, metavar='BARNABASD', help='default: %(default)s')
+    parser.add_argument('--broker', default=BARNABASD, metavar='BARNABASD', help='default: %(default)s')
     parser.add_argument('--baseline', metavar='BARNABASD', help='another build to measure')
     parser.add_argument('--runs', type=int, default=3, help='trials for each row (default: %(default)s)')
     parser.add_argument('--limit', type=float, default=40, metavar='SECONDS', help='the longest fault (default: %(default)s)')
@@ -191,14 +191,12 @@ def parse_options():
 
 def measure_row(fault, node, program, options):
     """Returns the table's cells, and the longest gap of the watching client."""
-    tests.support.cluster.BARNABASD = program
-    gaps = list(zip(*(run_trial(fault, node == 'controller', options) for _ in range(options.runs))))
+    gaps = list(zip(*(run_trial(fault, node == 'controller', program, options) for _ in range(options.runs))))
     return ['%.1f (%.1f)' % (statistics.median(client), max(client)) for client in gaps], max(gaps[0])
 
 
 def main():
     options = parse_options()
-    netns_cluster_fixture.enter()
     print('Seconds without acknowledgements: median (maximum) of %d trials; load average %.1f\n' % (options.runs, os.getloadavg()[0]))
     columns = ['fault', 'node', 'target', *CLIENTS] + ['baseline, ' + name for name in CLIENTS if options.baseline]
     print('| %s |\n%s|' % (' | '.join(columns), '|---' * len(columns)), flush=True)

@@ -14,6 +14,7 @@ from tests.bench.scale import probes, rows, summary
 from tests.bench.scale.large_cluster import TOPIC_PARTITIONS, LargeCluster
 from tests.bench.suite import file_systems, systems
 from tests.bench.suite.report import alternate, progress
+from tests.support.programs import BARNABAS, BARNABASD
 
 KAFKA_MAX_SIZE = 10_000
 CONTROLLER_ROW_NODES, CONTROLLER_ROW_SIZE = 30, 10_000
@@ -31,8 +32,8 @@ def parse_options():
     add('--pairs', type=int, default=1, help='the number of runs on each system; 0 only reports earlier results (default: 1)')
     add('--no-kafka', action='store_true', help='leave out Apache Kafka, which otherwise runs up to %d partitions' % KAFKA_MAX_SIZE)
     add('--only', choices=summary.SYSTEMS, help='run only this system')
-    add('--barnabasd', default=systems.cluster_fixture.BARNABASD, metavar='FILE', help='the broker to measure')
-    add('--console', default=systems.cluster_fixture.BARNABAS, metavar='FILE', help='the console to measure')
+    add('--barnabasd', default=BARNABASD, metavar='FILE', help='the broker to measure')
+    add('--console', default=BARNABAS, metavar='FILE', help='the console to measure')
     add('--baseline', metavar='FILE', help='the earlier barnabasd (run.sh builds commit 62735d98)')
     add('--baseline-console', metavar='FILE', help='the earlier console (default: the one in the build tree of --baseline)')
     add('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for the broker to measure')
@@ -59,8 +60,6 @@ def parse_options():
     if options.only and options.only not in options.systems:
         parser.error('--only Baseline needs --baseline, and --only Kafka excludes --no-kafka')
     options.systems = {name: programs for name, programs in options.systems.items() if options.only in (None, name)}
-    if 'Kafka' in options.systems and options.pairs and not systems.apache_kafka_fixture.JARS:
-        parser.error("set APACHE_KAFKA_JARS to the directory of Kafka's jars, or pass --no-kafka")
     return options
 
 

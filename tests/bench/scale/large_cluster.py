@@ -8,8 +8,13 @@ import struct
 import time
 import urllib.request
 
-from tests.bench.suite.systems import Conn, apache_kafka_fixture, batch, cluster_fixture, process_cpu_s, read, text, thread_cpu_s
+from tests.bench.broker_helpers import BENCHMARK_KAFKA
+from tests.bench.suite.systems import process_cpu_s, thread_cpu_s
+from tests.support.cluster import Cluster, read
+from tests.support.kafka_client import Conn, text
 from tests.support.metrics_fixture import Endpoint
+from tests.support.record_batch_builder import batch
+from tests.support.software import Barnabas
 from tests.support.workload_fixture import array, by_topic, read_by_topic, sized
 
 TOPIC_PARTITIONS, TOPICS_PER_CHANGE, TOPICS_PER_QUERY, PARTITIONS_PER_PRODUCE = 100, 10, 100, 1000
@@ -37,26 +42,14 @@ class LargeCluster(contextlib.AbstractContextManager):
     """Nodes of the barnabasd `binary`, or of Apache Kafka if that is None. The first three are also controllers."""
 
     def __init__(self, binary, node_count, timeout_s, *settings):
-        class Broker(cluster_fixture.Broker):
-            def arguments(self):
-                return [binary] + super().arguments()[1:]
-
-        class Cluster(cluster_fixture.Cluster):
-            broker_type = Broker if binary else apache_kafka_fixture.ApacheBroker
-
-        apache_kafka_fixture.JVM_OPTIONS = apache_kafka_fixture.BENCHMARK_JVM_OPTIONS
-        self.fixture = Cluster(node_count, 'auto.create.topics.enable=false', 'auto.leader.rebalance.enable=false', *settings)
+        self.fixture = Cluster(node_count, 'auto.create.topics.enable=false', 'auto.leader.rebalance.enable=false', *settings,
+                               controllers=CONTROLLERS, software=Barnabas(binary) if binary else BENCHMARK_KAFKA)
         self.nodes, self.is_kafka, self.timeout_s = self.fixture.brokers, not binary, timeout_s
         self.replicas, self.topics, self.live, self.leaders = min(node_count, 3), [], [], {}
         self.cpu_s_by_pid, self.compiler_cpu_s_by_task = {}, {}
         self.endpoints = {node: Endpoint() for node in self.nodes if binary}
-        voters = ','.join('%d@%s' % (node.node_id, node.controller_address) for node in self.nodes[:CONTROLLERS])
-        for node in self.nodes:
-            node.settings.append('controller.quorum.voters=' + voters)
-            if node.node_id > CONTROLLERS:
-                node.settings += ['process.roles=broker', 'listeners=PLAINTEXT://' + node.address]
-            if binary:
-                node.settings.append(self.endpoints[node].setting)
+        for node, endpoint in self.endpoints.items():
+            node.settings.append(endpoint.setting)
 
     def __exit__(self, *_):
         for node in self.live:  # Otherwise the others would fail over while one node's data is being removed.

@@ -8,8 +8,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.bench.scale.large_cluster import POLL_S, PROBE_TOPIC
-from tests.bench.suite.systems import batch
 from tests.bench.suite.workloads import percentile
+from tests.support.record_batch_builder import batch
 
 RECORDS_PER_S = 100
 

@@ -2,18 +2,19 @@
 import argparse
 import contextlib
 import dataclasses
-import glob
 import json
 import os
 import platform
 import resource
+import shutil
 import signal
 import subprocess
 import sys
 
 from tests.bench.suite import file_systems, report, scaling, systems
-from tests.bench.suite.systems import disk_image_fixture
 from tests.bench.suite.workloads import JVM_WARM_UP, LATENCY_PERCENTILES, PERCENTILES, WORKLOADS
+from tests.support import disk_image_fixture
+from tests.support.programs import BARNABASD
 
 
 def parse_options():
@@ -23,7 +24,7 @@ def parse_options():
     parser.add_argument('--pairs', type=int, default=5, help='the number of runs on each system (default: 5)')
     parser.add_argument('--scale', type=float, default=1, help='multiplies the size of each run (default: 1, at least 0.01)')
     parser.add_argument('--no-kafka', action='store_true', help="run the baseline in Kafka's place, to evaluate a change")
-    parser.add_argument('--barnabasd', default='build/release/broker/barnabasd', metavar='FILE', help='the broker to measure')
+    parser.add_argument('--barnabasd', default=BARNABASD, metavar='FILE', help='the broker to measure')
     parser.add_argument('--baseline', metavar='FILE', help='the earlier barnabasd (default: a build of commit e036bfd)')
     parser.add_argument('--sync-baseline', metavar='FILE',
                         help='the earlier barnabasd in the rows that sync (default: --baseline if given, else a build of commit 048d64cc)')
@@ -83,8 +84,8 @@ def compare(options, workloads, nodes, file_system):
 def run(options, skipped):
     """Yields the rows, and appends to `skipped` a sentence for each part that cannot run here."""
     selected = {name: workload for name, workload in WORKLOADS.items() if name in options.rows}
-    if 'java' in selected and not glob.glob(os.environ.get('APACHE_KAFKA_JARS', '') + '/kafka-clients-*.jar'):
-        skipped.append("Skipped java: Kafka's jars are missing. Run once without --no-kafka to download them.")
+    if 'java' in selected and not (shutil.which('javac') and shutil.which('mvn')):
+        skipped.append('Skipped java: it needs a JDK and Maven. Run once without --no-kafka to install them.')
         del selected['java']
     for syncs, file_system in [(False, file_systems.HOST), *((True, name) for name in options.file_system or disk_image_fixture.MKFS)]:
         names = [name for name, workload in selected.items() if workload.syncs == syncs]

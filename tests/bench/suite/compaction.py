@@ -4,8 +4,12 @@ import os
 import struct
 import time
 
+from tests.bench.broker_helpers import wait_for
 from tests.bench.suite.report import alternate, ratio_row
-from tests.bench.suite.systems import NEVER, Barnabas, Conn, Kafka, batch, read, run_client, text, wait_for
+from tests.bench.suite.systems import NEVER, Barnabas, Kafka, run_client
+from tests.support.cluster import read
+from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import batch
 
 RECORDS, KEYS, RECORD_BYTES = 4_000_000, 500_000, 100
 SETTINGS = ('log.cleaner.backoff.ms=100',)

@@ -9,7 +9,8 @@ import tempfile
 import time
 
 from tests.bench.suite.report import progress
-from tests.bench.suite.systems import disk_image_fixture, read
+from tests.support import disk_image_fixture
+from tests.support.cluster import read
 
 HOST = 'host'
 NAMES = (*disk_image_fixture.MKFS, HOST)

@@ -15,11 +15,14 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from tests.bench.broker_helpers import wait_for
 from tests.bench.suite.compaction import compaction
 from tests.bench.suite.report import alternate, curve_row, progress, ratio_row
-from tests.bench.suite.systems import (ALWAYS, ALWAYS_OFFLOAD, NEVER, Barnabas, Conn, batch, batch_of, read, run_client,
-                                       thread_cpu_s, wait_for)
+from tests.bench.suite.systems import ALWAYS, NEVER, Barnabas, run_client, thread_cpu_s
 from tests.bench.suite.workloads import NO_LINGER, percentile
+from tests.support.cluster import ALWAYS_OFFLOAD, read
+from tests.support.kafka_client import Conn
+from tests.support.record_batch_builder import batch, batch_of
 
 RECORD = batch(1, 1000)
 PARTITIONS_PER_TOPIC = 500

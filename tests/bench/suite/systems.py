@@ -12,13 +12,15 @@ import subprocess
 import tempfile
 import time
 
-import tests.support.cluster
-from tests.support import apache_kafka_fixture, disk_image_fixture
-from tests.support.cluster import ALWAYS_OFFLOAD, free_ports, read, wait_for
+from tests.bench.broker_helpers import BENCHMARK_KAFKA, wait_for
+from tests.support import software
+from tests.support.cluster import Cluster, free_ports, read
+from tests.support.downloads import kafka_jars
 from tests.support.kafka_client import Conn, text
-from tests.support.record_batch_builder import batch, batch_of
+from tests.support.programs import built
+from tests.support.record_batch_builder import batch
 
-PROGRAMS = 'build/release/tests/bench/suite'
+PROGRAMS = built('tests/bench/suite')
 # The values of flush.messages. With OWN_DEFAULT, Barnabas and the floor sync every write and Kafka does not.
 NEVER, ALWAYS, OWN_DEFAULT = str(2 ** 63 - 1), '1', None
 TOPIC_NUMBERS = itertools.count()
@@ -82,7 +84,7 @@ def run_bare_client(address, topic, partitions, count, record_bytes):
 def java_producer():
     process = subprocess.Popen(['java', '-XX:+UseSerialGC', '-Xms700m', '-Xmn500m', '-XX:+AlwaysPreTouch', '-XX:TieredStopAtLevel=1',
                                 '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-                                '-cp', os.environ['APACHE_KAFKA_JARS'] + '/*', os.path.dirname(__file__) + '/RateProducer.java'],
+                                '-cp', kafka_jars() + '/*', os.path.dirname(__file__) + '/RateProducer.java'],
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     atexit.register(process.kill)
     return process
@@ -141,21 +143,15 @@ class BrokerCluster:
 
 class Barnabas(BrokerCluster):
     def __init__(self, binary, nodes=1, *settings, extra_dirs=0):
-        class Broker(tests.support.cluster.Broker):
-            def arguments(self):
-                self.more_dirs = self.more_dirs or ['%s-%d' % (self.data, i) for i in range(extra_dirs)]
-                return [binary] + super().arguments()[1:]
-
-        class Cluster(tests.support.cluster.Cluster):
-            broker_type = Broker
-
-        super().__init__(Cluster(nodes, *self.SETTINGS, *settings))
+        cluster = Cluster(nodes, *self.SETTINGS, *settings, software=software.Barnabas(binary))
+        for node in cluster.brokers:
+            node.more_dirs = ['%s-%d' % (node.data, i) for i in range(extra_dirs)]
+        super().__init__(cluster)
 
 
 class Kafka(BrokerCluster):
     def __init__(self, nodes, *settings):
-        apache_kafka_fixture.JVM_OPTIONS = apache_kafka_fixture.BENCHMARK_JVM_OPTIONS
-        super().__init__(apache_kafka_fixture.ApacheCluster(nodes, *self.SETTINGS, *settings))
+        super().__init__(Cluster(nodes, *self.SETTINGS, *settings, software=BENCHMARK_KAFKA))
         self.compilers = [task for node in self.nodes for task in glob.glob('/proc/%d/task/*' % node.process.pid)
                           if 'CompilerThre' in read(task + '/comm')]
 

@@ -4,14 +4,11 @@ Exits with 1 on an unexplained difference, an API version that was not covered, 
 """
 import argparse
 import itertools
-import os
 import signal
 import sys
 import time
 
-from tests.support.protocol_codec import load_apis
-
-from . import generators
+from . import generators  # noqa: F401  (registers the generators)
 from .broker_fixtures import TIMEOUT_MS, NodeError, start_nodes
 from .report import Report
 from .scenario import FAMILIES, SWEEP_SEED, Scenario
@@ -20,23 +17,16 @@ from .tiered_fixture import Store
 PROGRESS_INTERVAL_S = 10
 
 
-def add_common_arguments(parser):
-    parser.add_argument('--barnabasd', default=os.environ.get('BARNABASD', 'build/asan/broker/barnabasd'), help='default: %(default)s')
-    parser.add_argument('--jars', default=os.environ.get('JARS', os.path.expanduser('~/.cache/barnabas-interop/java/jars')),
-                        help="the directory of Kafka's jars; default: %(default)s")
-    parser.add_argument('--verbose', action='store_true', help='print every request and response')
-
-
-def parse_arguments():
+def parse_arguments(argv):
     parser = argparse.ArgumentParser(prog='python3 -m tests.interop.differential', description=__doc__)
-    add_common_arguments(parser)
+    parser.add_argument('--verbose', action='store_true', help='print every request and response')
     parser.add_argument('--requests', type=int, default=20000, help='compare at least this many; default: %(default)s')
     parser.add_argument('--seed', type=int, default=1, help='the first seed; default: %(default)s')
     parser.add_argument('--family', action='append', choices=FAMILIES, help='run only this family (repeatable)')
     parser.add_argument('--scenario', action='append', metavar='FAMILY:SEED', help='run only this scenario (repeatable)')
     parser.add_argument('--tiered', action='store_true', help='enable tiered storage, and run the tiered families in place of the others')
     parser.add_argument('--coverage', action='store_true', help='print the outcomes per API and the intended differences seen')
-    arguments = parser.parse_args()
+    arguments = parser.parse_args(argv)
     if arguments.seed <= SWEEP_SEED:
         parser.error('--seed must be positive')
     for name in arguments.scenario or []:
@@ -86,8 +76,8 @@ def run_scenarios(arguments, nodes, report):
     return ['Advertised but not covered: ' + ', '.join(uncovered)] if uncovered else []
 
 
-def start_tiered_nodes(apis, jars, barnabasd):
-    nodes = start_nodes(apis, jars, barnabasd, lambda process: process.settings.extend(Store(jars).settings))
+def start_tiered_nodes():
+    nodes = start_nodes(lambda process: process.settings.extend(Store().settings))
     # A broker may create the metadata topic only when it has a tiered partition.
     for node in nodes:
         node.call('CreateTopics', 7, Topics=[dict(Name='first', NumPartitions=1, ReplicationFactor=1, Configs=[
@@ -98,13 +88,11 @@ def start_tiered_nodes(apis, jars, barnabasd):
     return nodes
 
 
-def main():
-    arguments = parse_arguments()
-    # Turn SIGTERM into a normal exit, so that the atexit handlers stop the brokers.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+def main(argv):
+    arguments = parse_arguments(argv)
     report = Report(arguments.verbose)
     print('Starting barnabasd and Apache Kafka', flush=True)
-    nodes = (start_tiered_nodes if arguments.tiered else start_nodes)(load_apis(arguments.jars), arguments.jars, arguments.barnabasd)
+    nodes = (start_tiered_nodes if arguments.tiered else start_nodes)()
     failures = run_scenarios(arguments, nodes, report)
     if status := nodes[1].process.stop():
         failures.append('%s\nbarnabasd exited with %d' % (nodes[1].process.log()[-4000:], status))
@@ -118,4 +106,6 @@ def main():
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    # Turn SIGTERM into a normal exit, which stops the brokers.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    sys.exit(main(sys.argv[1:]))

@@ -10,11 +10,11 @@ import signal
 import sys
 import types
 
-from tests.support.protocol_codec import load_apis
+from tests.support.cluster import free_ports
 
-from .__main__ import add_common_arguments, advertised_versions
+from .__main__ import advertised_versions
 from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter, streams_join, users
-from .broker_fixtures import TIMEOUT_MS, Connection, NodeError, cluster_fixture, start_nodes
+from .broker_fixtures import TIMEOUT_MS, Connection, NodeError, start_nodes
 from .compare_responses import compare, outcomes
 from .normalize_ids import Aliases
 from .report import Report
@@ -28,7 +28,7 @@ MARKERS = itertools.count()
 
 def add_user_listeners(process):
     """Adds a SASL listener of each kind for the user. The nodes and the fixtures remain anonymous super users."""
-    process.user_ports = dict(zip(LISTENERS, cluster_fixture.free_ports(2)))
+    process.user_ports = dict(zip(LISTENERS, free_ports(2)))
     jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_%s="secret" user_bob="secret";' % USER
     process.settings += [
         'listeners=PLAINTEXT://%s,CONTROLLER://%s,USERS://127.0.0.1:%d,OPERATORS://127.0.0.1:%d' % (
@@ -154,16 +154,15 @@ def run_case(nodes, report, case, targets):
     return [right for right, responses in insufficient.items() if responses == minimal]
 
 
-def main():
+def main(argv):
     parser = argparse.ArgumentParser(prog='python3 -m tests.interop.differential.authorization', description=__doc__)
-    add_common_arguments(parser)
+    parser.add_argument('--verbose', action='store_true', help='print every request and response')
     parser.add_argument('--scenario', action='append', metavar='API', choices=sorted({case.api for case in CASES}),
                         help='run only the cases of this API (repeatable)')
     parser.add_argument('--quick', action='store_true', help='send only the oldest and the newest version of each case')
-    arguments = parser.parse_args()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    arguments = parser.parse_args(argv)
     print('Starting barnabasd and Apache Kafka', flush=True)
-    nodes = start_nodes(load_apis(arguments.jars), arguments.jars, arguments.barnabasd, add_user_listeners)
+    nodes = start_nodes(add_user_listeners)
     advertised = {listener: advertised_versions(nodes[1].apis, call_as_user(nodes[1], listener, 'ApiVersions', 0, {})) for listener in LISTENERS}
     uncovered = {(api, listener, version) for listener in LISTENERS for api, versions in advertised[listener].items() for version in versions}
     report, failures = Report(arguments.verbose), []
@@ -198,4 +197,6 @@ def main():
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    # Turn SIGTERM into a normal exit, which stops the brokers.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    sys.exit(main(sys.argv[1:]))

@@ -2,9 +2,7 @@
 import gzip
 import struct
 
-import cramjam
-from crc32c import crc32c
-
+from tests.support.downloads import cramjam, crc32c
 from tests.support.protocol_codec import DecodeError, Reader, uvarint
 
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
@@ -77,7 +75,7 @@ def encode_batch(batch):
     body = HEADER.pack(*(batch[name] for name in HEADER_FIELDS))
     body += batch.get('Payload') or compress(batch['Attributes'] & CODEC_MASK, records, batch.get('Xerial'))
     return PREFIX.pack(batch['BaseOffset'], PREFIX.size - LENGTH_END + len(body), batch['PartitionLeaderEpoch'], batch['Magic'],
-                       crc32c(body) ^ (not batch['CrcValid'])) + body
+                       crc32c.crc32c(body) ^ (not batch['CrcValid'])) + body
 
 
 def decode_records(data, base_timestamp):
@@ -100,7 +98,7 @@ def decode_batches(data):
             break
         body, data = data[PREFIX.size:LENGTH_END + length], data[LENGTH_END + length:]
         batch = dict(zip(HEADER_FIELDS, HEADER.unpack_from(body)), BaseOffset=offset, PartitionLeaderEpoch=epoch, Magic=magic,
-                     CrcValid=crc == crc32c(body))
+                     CrcValid=crc == crc32c.crc32c(body))
         try:
             batch['Entries'] = decode_records(decompress(batch['Attributes'] & CODEC_MASK, body[HEADER.size:]), batch['BaseTimestamp'])
         except (DecodeError, cramjam.DecompressionError, OSError, EOFError) as error:

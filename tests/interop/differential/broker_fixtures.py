@@ -4,17 +4,14 @@ The waits use no fixed delays. Each ends when a response proves that the broker 
 makes the test slower but does not make it fail.
 """
 import itertools
-import os
 import select
 import socket
 import time
 
-import tests.support.cluster
-from tests.support import apache_kafka_fixture
 from tests.support.cluster import Cluster
-from tests.support.protocol_codec import DecodeError
+from tests.support.protocol_codec import DecodeError, load_apis
+from tests.support.software import CLUSTER_ID, KAFKA
 
-CLUSTER_ID = apache_kafka_fixture.CLUSTER_ID
 NODE_ID = 1
 TIMEOUT_S = 30
 TIMEOUT_MS = TIMEOUT_S * 1000
@@ -109,7 +106,7 @@ class Node:
 
     def __init__(self, name, apis, process):
         self.name, self.apis, self.process = name, apis, process
-        self.controller_port = int(process.controller_address.split(':')[1])
+        self.controller_port = process.controller_port
         self.started_ms = int(time.time() * 1000)
         self.markers = itertools.count(NEVER_MS)
         self.idle = []
@@ -206,19 +203,14 @@ class Node:
         self.call('Heartbeat', 0, GroupId=BARRIER)
 
 
-def start_nodes(apis, jars, barnabasd, configure=lambda process: None):
+def start_nodes(configure=lambda process: None):
     """Starts both brokers and returns the Nodes (Kafka, Barnabas). They are killed, and their data removed, when
     the test exits. configure() may add settings to each process.
     """
-    apache_kafka_fixture.JARS, tests.support.cluster.BARNABASD = jars, barnabasd
-
-    def process_of(one_node_cluster):
-        os.rmdir(one_node_cluster.root)
-        configure(one_node_cluster.brokers[0])
-        return one_node_cluster.brokers[0]
-
     # Barnabas keeps the arrival order across connections only without network threads.
-    barnabas = Node('Barnabas', apis, process_of(Cluster(1, *SETTINGS, 'num.network.threads=0', 'cluster.id=' + CLUSTER_ID)))
-    kafka = process_of(apache_kafka_fixture.ApacheCluster(1, *SETTINGS, *KAFKA_SETTINGS))
+    barnabas, = Cluster(1, *SETTINGS, 'num.network.threads=0', 'cluster.id=' + CLUSTER_ID).brokers
+    kafka, = Cluster(1, *SETTINGS, *KAFKA_SETTINGS, software=KAFKA).brokers
     kafka.format_args = ['--feature=' + feature for feature in KAFKA_FEATURES]
-    return Node('Kafka', apis, kafka), barnabas
+    configure(barnabas)
+    configure(kafka)
+    return Node('Kafka', load_apis(), kafka), Node('Barnabas', load_apis(), barnabas)

@@ -2,16 +2,20 @@
 their answers to the same SASL conversations, and checks that each replicates from the other across session renewals.
 """
 import base64
-import os
 import pathlib
-import sys
 import types
 
+import pytest
+
 from tests.support import sasl_clients as clients
+from tests.support.cluster import Broker, Cluster, wait_for
 from tests.support.protocol_codec import load_apis
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import CLUSTER_ID, KAFKA
 
-from .broker_fixtures import CLUSTER_ID, KAFKA_FEATURES, Connection, apache_kafka_fixture, cluster_fixture
+from .broker_fixtures import KAFKA_FEATURES, Connection
+
+pytestmark = pytest.mark.interop
 
 SESSION_MS = 6000
 SCRAM = 'SCRAM-SHA-256'
@@ -76,12 +80,10 @@ def converse(apis, broker, steps):
 
 
 def start_cluster(key):
-    cluster = apache_kafka_fixture.ApacheCluster(1)
-    os.rmdir(cluster.root)
-    kafka = cluster.brokers[0]
+    kafka, = Cluster(1, software=KAFKA).brokers
     keys = pathlib.Path(kafka.root, 'keys.json')
     keys.write_text(clients.key_set(key))
-    os.environ['JAVA_TOOL_OPTIONS'] = '-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=' + keys.as_uri()
+    kafka.environment['JAVA_TOOL_OPTIONS'] = '-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=' + keys.as_uri()
     login = ' username="node" password="secret" user_node="secret" user_ann="secret";'
     listener = 'listener.name.plaintext.'
     settings = [
@@ -97,8 +99,8 @@ def start_cluster(key):
         'sasl.oauthbearer.expected.audience=' + clients.AUDIENCE, 'delegation.token.secret.key=key']
     kafka.settings += settings
     kafka.format_args = ['--add-scram', SCRAM + '=[name=node,password=secret]'] + ['--feature=' + feature for feature in KAFKA_FEATURES]
-    barnabas = cluster_fixture.Broker('node.id=2', 'process.roles=broker', 'cluster.id=' + CLUSTER_ID, *settings)
-    barnabas.arguments = lambda: cluster_fixture.Broker.arguments(barnabas) + ['--verbose']
+    barnabas = Broker('node.id=2', 'process.roles=broker', 'cluster.id=' + CLUSTER_ID, *settings)
+    barnabas.options = ['--verbose']
     return kafka.start(), barnabas.start()
 
 
@@ -111,7 +113,7 @@ def call(broker, method, *arguments):
 def check_replication(kafka, barnabas):
     assert call(barnabas, 'create_topic', 't', 2, 2, [('min.insync.replicas', '2')]) == 0
     renewal = 're-authenticated as User:node with ' + SCRAM
-    cluster_fixture.wait_for('Kafka renews its session twice', lambda: barnabas.log().count(renewal) >= 2)
+    wait_for('Kafka renews its session twice', lambda: barnabas.log().count(renewal) >= 2)
     leaders = call(kafka, 'leaders', 't')
     assert sorted(leaders.values()) == [1, 2], leaders
     for (topic, partition), leader in leaders.items():
@@ -133,25 +135,18 @@ def create_token(apis, brokers):
     token = call_as_node(brokers[1], 'CreateDelegationToken', {})
     assert token['ErrorCode'] == 0, token
     for broker in brokers:
-        listed, = cluster_fixture.wait_for('the token is listed', lambda: call_as_node(broker, 'DescribeDelegationToken', dict(Owners=None))['Tokens'])
+        listed, = wait_for('the token is listed', lambda: call_as_node(broker, 'DescribeDelegationToken', dict(Owners=None))['Tokens'])
         assert listed['Hmac'] == token['Hmac']
     return token
 
 
-def main():
-    apache_kafka_fixture.JARS = os.environ.get('JARS', os.path.expanduser('~/.cache/barnabas-interop/java/jars'))
-    apis, key = load_apis(apache_kafka_fixture.JARS), clients.SigningKey('key', 'RS256')
+def test_replication_and_conversations():
+    apis, key = load_apis(), clients.SigningKey('key', 'RS256')
     brokers = start_cluster(key)
     check_replication(*brokers)
-    cases, failures = conversations(key, create_token(apis, brokers)), 0
+    cases, failures = conversations(key, create_token(apis, brokers)), []
     for name, steps in cases.items():
         kafka, barnabas = (list(converse(apis, broker, steps)) for broker in brokers)
         if next(((a[0], b[0]) for a, b in zip(kafka, barnabas) if a != b), None) != INTENDED.get(name):
-            print('%s:\n  Kafka    %s\n  Barnabas %s' % (name, kafka, barnabas))
-            failures += 1
-    print('%d SASL conversations, %d unexplained differences' % (len(cases), failures))
-    return 1 if failures else 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+            failures.append('%s:\n  Kafka    %s\n  Barnabas %s' % (name, kafka, barnabas))
+    assert not failures, '\n'.join(failures)

@@ -1,17 +1,22 @@
 """Runs Barnabas, then Kafka, and then Barnabas again on one data directory. Each must load the share-group state that the other
 wrote, after snapshots and pruning, and both programs must dump __share_group_state alike.
 """
-import argparse
 import glob
 import subprocess
-import sys
 import time
 import types
 
-from tests.support.protocol_codec import load_apis
+import pytest
 
-from .__main__ import add_common_arguments
-from .broker_fixtures import CLUSTER_ID, TIMEOUT_MS, Connection, apache_kafka_fixture, cluster_fixture
+from tests.support.cluster import Cluster, wait_for
+from tests.support.java import java
+from tests.support.programs import BARNABASD
+from tests.support.protocol_codec import load_apis
+from tests.support.software import KAFKA, THIS_BUILD
+
+from .broker_fixtures import TIMEOUT_MS, Connection
+
+pytestmark = [pytest.mark.interop, pytest.mark.long, pytest.mark.timeout(1800)]
 
 GROUP = 'a:gr\u00fcppe'
 PARTITIONS = 4
@@ -25,7 +30,7 @@ class Client:
     def __init__(self, apis, process):
         self.connection = Connection(types.SimpleNamespace(apis=apis, process=process))
         self.send('CreateTopics', 7, Topics=[dict(Name='t', NumPartitions=PARTITIONS, ReplicationFactor=1)], TimeoutMs=TIMEOUT_MS)
-        self.topic_id = cluster_fixture.wait_for('the topic', self.find_topic)
+        self.topic_id = wait_for('the topic', self.find_topic)
         self.send('FindCoordinator', 6, KeyType=2, CoordinatorKeys=['g:AAAAAAAAAAAAAAAAAAAAAQ:0'])
 
     def send(self, api, version, **body):
@@ -42,7 +47,7 @@ class Client:
             topic = dict(TopicId=self.topic_id, Partitions=[dict(fields, Partition=i) for i in range(PARTITIONS)])
             results = self.send(api, version, GroupId=GROUP, Topics=[topic])['Results'][0]['Partitions']
             return all(result['ErrorCode'] == 0 for result in results) and results
-        return cluster_fixture.wait_for(api, attempt)
+        return wait_for(api, attempt)
 
     def acknowledge(self, turn):
         """Checks the writes of the earlier turns, and adds more. Every second offset is acknowledged, and the first is passed."""
@@ -57,30 +62,18 @@ class Client:
         time.sleep(0.5)  # The test is stronger if the log gets pruned, but it does not depend on that.
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    add_common_arguments(parser)
-    arguments = parser.parse_args()
-    apache_kafka_fixture.JARS, cluster_fixture.BARNABASD = arguments.jars, arguments.barnabasd
-    apis = load_apis(arguments.jars)
-    barnabas = cluster_fixture.Cluster(1, *SETTINGS, 'cluster.id=' + CLUSTER_ID).brokers[0]
-    kafka = apache_kafka_fixture.ApacheBroker(*(one for one in barnabas.settings if not one.startswith('cluster.id')), data_dir=barnabas.data)
-    kafka.port, kafka.starts = barnabas.port, 1  # The directory is already formatted.
-    for turn, process in enumerate([barnabas, kafka, barnabas]):
-        client = Client(apis, process.start())
+def test_brokers_take_turns():
+    node, = Cluster(1, *SETTINGS).brokers
+    for turn, software in enumerate([THIS_BUILD, KAFKA, THIS_BUILD]):
+        node.software = software
+        client = Client(load_apis(), node.start())
         if turn == 0:
             client.call('InitializeShareGroupState', 0, StateEpoch=3, StartOffset=1)
         client.acknowledge(turn)
-        process.stop()
-    options = ['--share-group-state-decoder', '--files', ','.join(sorted(glob.glob(barnabas.data + '/__share_group_state-*/*.log')))]
+        node.stop()
+    options = ['--share-group-state-decoder', '--files', ','.join(sorted(glob.glob(node.data + '/__share_group_state-*/*.log')))]
     theirs, ours = (subprocess.run(command + options, check=True, capture_output=True).stdout for command in (
-        apache_kafka_fixture.java('-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8', 'org.apache.kafka.tools.DumpLogSegments'),
-        [arguments.barnabasd, 'dump-log']))
+        java('-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8', 'org.apache.kafka.tools.DumpLogSegments'),
+        [BARNABASD, 'dump-log']))
     for expected, actual in zip(theirs.splitlines(), ours.splitlines(), strict=True):
         assert expected == actual, 'Kafka dumps\n%s\nbut barnabasd dumps\n%s' % (expected, actual)
-    print('both brokers load the state, and dump its %d records alike' % ours.count(b'payload: '))
-    return 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())

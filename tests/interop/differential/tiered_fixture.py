@@ -1,10 +1,12 @@
-"""Settings with which Apache Kafka and barnabasd tier to a directory. Kafka uses Aiven's plug-in, whose jars run.sh downloads."""
-import atexit
+"""Settings with which Apache Kafka and barnabasd tier to a directory. Kafka uses Aiven's plug-in."""
 import glob
 import os
 import shutil
 import tempfile
 import zipfile
+
+from tests.support import resources
+from tests.support.downloads import maven_jars
 
 PLUGIN = 'io.aiven.kafka.tieredstorage.'
 # The plug-in uses this class, which Kafka 4.4.0 has moved.
@@ -14,13 +16,12 @@ MOVED_CLASS = 'org/apache/kafka/common/utils/ByteBufferInputStream.class'
 class Store:
     """A temporary directory of objects. Both kinds of broker take the same `settings`."""
 
-    def __init__(self, kafka_jars, metadata_partitions=1, metadata_replicas=1):
+    def __init__(self, metadata_partitions=1, metadata_replicas=1):
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
-        atexit.register(shutil.rmtree, self.root, ignore_errors=True)
+        resources.register(self)
         self.directory = self.root + '/objects'
         os.mkdir(self.directory)
-        jars = glob.glob(os.path.join(kafka_jars, '../../tiered_plugin/jars/*.jar'))
-        assert jars, "Aiven's plug-in is missing; run tests/interop/run.sh once to download it"
+        jars = glob.glob(maven_jars('tiered_plugin') + '/*.jar')
         old_clients, = [jar for jar in jars if os.path.basename(jar).startswith('kafka-clients')]
         jars.remove(old_clients)
         with zipfile.ZipFile(old_clients) as source, zipfile.ZipFile(self.root + '/moved.jar', 'w') as target:
@@ -36,6 +37,9 @@ class Store:
             # The tests wait for uploads and local deletions, and a busy machine must not make a remote read come back empty.
             'remote.log.manager.task.interval.ms=200', 'log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0',
             'remote.fetch.max.wait.ms=30000']
+
+    def close(self):
+        shutil.rmtree(self.root, ignore_errors=True)
 
     def objects(self, topic):
         """Returns the paths of a topic's objects."""

@@ -1,4 +1,4 @@
-// A Flink job for exactly_once.py, with the same output as ExactlyOnceStreams. It runs in a MiniCluster, and resumes from the
+// A Flink job for test_exactly_once.py, with the same output as ExactlyOnceStreams. It runs in a MiniCluster, and resumes from the
 // newest checkpoint in the working directory.
 // Usage: ExactlyOnceFlink BOOTSTRAP NAME
 import java.nio.file.*;

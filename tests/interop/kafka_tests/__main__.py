@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs Apache Kafka's own integration tests against barnabasd processes (see ../README.md).
 
 A TEST is a suite (clients, streams, server, tools), Class, Class.method or Class.method#INVOCATION, and may contain wildcards. @FILE reads
@@ -6,12 +5,10 @@ arguments from a file. Without a TEST, all suites run. The data directories are 
 
 Exit status: 0 if no test failed, 1 if a test failed or a node crashed, 2 if the tests could not be run.
 """
-
 import argparse
 import collections
 import concurrent.futures
 import fnmatch
-import hashlib
 import json
 import os
 import queue
@@ -23,18 +20,21 @@ import sys
 import tempfile
 import threading
 import time
+import unittest
 import zipfile
 from pathlib import Path
 
+from tests.support.downloads import cached, files_in, maven_jars
+from tests.support.java import FAST_START, compiled
+from tests.support.programs import BARNABASD, ROOT
+
 HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[2]
 # The Maven artifacts whose test jars hold each suite.
 SUITES = {"clients": ["kafka-clients-integration-tests"], "streams": ["kafka-streams-integration-tests"],
           "server": ["kafka_2.13", "kafka-server", "kafka-storage"], "tools": ["kafka-tools"]}
 OPENED_PACKAGES = ("io", "lang", "nio", "nio.file", "util", "util.concurrent", "util.regex", "util.stream", "text", "time")
-JVM_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-XX:-PrintWarnings"]
 # One of Mockito's own assertions fails in a JVM that has both inline and subclass mocks.
-JAVA = ["java", "-ea", "-da:org.mockito...", "-Xmx2g", "-Xss4m", *JVM_OPTIONS,
+JAVA = ["java", "-ea", "-da:org.mockito...", "-Xmx2g", "-Xss4m", *FAST_START, "-XX:-PrintWarnings",
         *(f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in OPENED_PACKAGES)]
 
 # name: Class.method; unique_id: JUnit's id of the method.
@@ -42,7 +42,7 @@ Method = collections.namedtuple("Method", "suite name unique_id")
 
 
 def give_up(message):
-    print(f"run.py: {message}", file=sys.stderr)
+    print(f"kafka_tests: {message}", file=sys.stderr)
     sys.exit(2)
 
 
@@ -74,31 +74,18 @@ def test_sources(jars, suite):
 
 def prepare():
     """Downloads the jars, compiles the Java sources and lists the tests, unless that is cached. Returns the class path entries."""
-    download = subprocess.run(["bash", "-c", '. tests/interop/kafka_jars.sh && download_kafka_jars kafka_tests >&2 && echo "$CACHE"'],
-                              cwd=ROOT, stdout=subprocess.PIPE, text=True)
-    if download.returncode != 0:
-        give_up("cannot download Kafka's test jars; Maven and access to Maven Central are needed")
-    cache = Path(download.stdout.strip(), "kafka_tests")
-    jars = cache / "jars"
+    jars = Path(maven_jars("kafka_tests"))
 
-    def compiled(part):
-        sources = sorted(path for path in (HERE / part).rglob("*") if path.is_file())
-        digest = hashlib.sha256(b"".join(path.read_bytes() for path in [HERE / "pom.xml", *sources])).hexdigest()
-        target = cache / f"{part}-{digest[:16]}"
-        if target.exists():
-            return target
-        with tempfile.TemporaryDirectory(dir=cache) as temporary:
-            classes = shutil.copytree(HERE / part, Path(temporary, part))
-            subprocess.run(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", f"{jars}/*", "-d", classes,
-                            *classes.glob("*.java")], check=True)
-            for suite in SUITES if part == "runner" else ():
-                with open(classes / f"{suite}.tests", "w") as out:
-                    subprocess.run([*JAVA, "-cp", f"{classes}:{jars}/*", "Worker", *test_sources(jars, suite)], stdout=out, check=True)
-            if not target.exists():
-                classes.rename(target)
-        return target
+    def fill_runner(classes):
+        shutil.copytree(HERE / "runner", classes, dirs_exist_ok=True)
+        for path in Path(compiled(HERE / "runner", str(jars))).glob("*.class"):
+            shutil.copy(path, classes)
+        for suite in SUITES:
+            with open(classes / f"{suite}.tests", "w") as out:
+                subprocess.run([*JAVA, "-cp", f"{classes}:{jars}/*", "Worker", *test_sources(jars, suite)], stdout=out, check=True)
 
-    return compiled("adapter"), compiled("runner"), jars
+    runner = cached("kafka-test-runner", [str(jars), str(SUITES), *files_in(HERE / "runner")], fill_runner)
+    return compiled(HERE / "adapter", str(jars)), runner, jars
 
 
 def read_exclusions(methods):
@@ -335,11 +322,12 @@ def summarize(results, methods, output):
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, fromfile_prefix_chars="@")
+    parser = argparse.ArgumentParser(prog="python3 -m tests.interop.kafka_tests", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter, fromfile_prefix_chars="@")
     parser.convert_arg_line_to_args = lambda line: [] if line.startswith("#") else line.split()
     parser.add_argument("tests", nargs="*", metavar="TEST", default=list(SUITES))
-    parser.add_argument("--barnabasd", type=Path, default=os.environ.get("BARNABASD", ROOT / "build/dev/broker/barnabasd"),
-                        help="the program to test (default: $BARNABASD, or the dev build)")
+    parser.add_argument("--barnabasd", type=Path, default=BARNABASD,
+                        help="the program to test (default: %(default)s)")
     parser.add_argument("--kafka", action="store_true", help="test the Kafka broker of the test jars instead, without exclusions")
     parser.add_argument("--without", metavar="TEST", action="append", default=[], help="leave out a class or method; may be repeated")
     parser.add_argument("--variant", metavar="REGEX", default="", help="run only invocations whose parameters match, such as Isolated")
@@ -358,7 +346,10 @@ def parse_options():
 
 def main():
     options = parse_options()
-    adapter, runner, jars = prepare()
+    try:
+        adapter, runner, jars = prepare()
+    except (RuntimeError, unittest.SkipTest) as error:
+        give_up(f"cannot prepare Kafka's tests: {error}")
     methods = [Method(suite, *line.split("\t")) for suite in SUITES
                for line in (runner / f"{suite}.tests").read_text().splitlines() if "\t[engine:" in line]
     exclusions = {} if options.kafka else read_exclusions(methods)

@@ -1,4 +1,4 @@
-// The KafkaJS client of ../secure_clients.py.
+// The KafkaJS client of ../test_secure_clients.py.
 const assert = require('assert')
 const fs = require('fs')
 const { Kafka, Partitioners, logLevel } = require('kafkajs')

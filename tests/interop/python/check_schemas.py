@@ -1,6 +1,6 @@
-"""Usage: check_schemas.py BROKER [REGISTRY_URL]
+"""Usage: python3 -m tests.interop.python.check_schemas BROKER [REGISTRY_URL]
 
-Produces Avro, JSON Schema and Protobuf records with confluent-kafka's serializers, and compares what the console ($BARNABAS)
+Produces Avro, JSON Schema and Protobuf records with confluent-kafka's serializers, and compares what the console
 shows with what the deserializers return. Without a URL, a stand-in registry is used."""
 import base64
 import datetime
@@ -28,6 +28,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests.support import schema_registry_fixture
+from tests.support.programs import BARNABAS
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 BROKER = sys.argv[1]
@@ -113,7 +114,7 @@ class Schemas(unittest.TestCase):
     def console(self, verb, *arguments):
         self.assertEqual(self.producer.flush(60), 0)
         with tempfile.TemporaryDirectory() as home:
-            done = subprocess.run([os.environ['BARNABAS'], '-b', BROKER, '--timeout', '30', 'topic', verb, self.topic, '--format', 'json',
+            done = subprocess.run([BARNABAS, '-b', BROKER, '--timeout', '30', 'topic', verb, self.topic, '--format', 'json',
                                    *arguments], capture_output=True, text=True, env=dict(os.environ, XDG_STATE_HOME=home))
         self.assertEqual((done.returncode, 'not decoded' in done.stderr), (0, False), done.stderr)
         return done.stdout

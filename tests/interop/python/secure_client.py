@@ -1,4 +1,4 @@
-"""The librdkafka and kafka-python clients of ../secure_clients.py. The first argument names the library."""
+"""The librdkafka and kafka-python clients of ../test_secure_clients.py. The first argument names the library."""
 import itertools
 import os
 import sys

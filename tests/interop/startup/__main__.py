@@ -9,6 +9,8 @@ import tempfile
 import textwrap
 from pathlib import Path
 
+from tests.support.programs import BARNABASD
+
 from . import harness, inputs
 
 
@@ -26,16 +28,15 @@ def compare(context, case, name, options):
     return not problems
 
 
-def main():
+def main(argv):
     parser = argparse.ArgumentParser(prog="tests.interop.startup", description=__doc__)
     parser.add_argument("patterns", nargs="*", default=["*"], metavar="MODULE[/INPUT]", help="may contain wildcards")
     group = parser.add_mutually_exclusive_group()
     group.add_argument("--without-kafka", action="store_true", help="rely on the verdict that each input declares")
     group.add_argument("--only-kafka", action="store_true", help="only print Kafka's verdicts and errors")
     parser.add_argument("--java-log", default=os.devnull, metavar="FILE", help="where Kafka's log goes")
-    options = parser.parse_args()
+    options = parser.parse_args(argv)
     patterns = [pattern if "/" in pattern else pattern + "/*" for pattern in options.patterns]
-    barnabasd = os.path.abspath(os.environ.get("BARNABASD", "build/dev/broker/barnabasd"))
     results = []
     with tempfile.TemporaryDirectory(prefix="barnabas-startup.") as work, open(options.java_log, "w") as log:
         java = harness.Java(log)
@@ -43,7 +44,7 @@ def main():
             for module in pkgutil.iter_modules(inputs.__path__):
                 if not any(fnmatch.fnmatch(module.name, pattern.split("/")[0]) for pattern in patterns):
                     continue
-                context = harness.Context(Path(work, module.name), java, log, barnabasd)
+                context = harness.Context(Path(work, module.name), java, log, BARNABASD)
                 context.folder.mkdir()
                 for case in importlib.import_module(f"{inputs.__name__}.{module.name}").generate(context):
                     name = f"{module.name}/{case.name}"
@@ -55,4 +56,5 @@ def main():
     return 0 if results and all(results) else 1
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,17 +1,16 @@
 """Gives one input to Apache Kafka and to Barnabas, and compares the verdicts. See README.md."""
-import contextlib
 import dataclasses
-import hashlib
 import json
 import os
-import select
-import shutil
-import socket
 import subprocess
 import tempfile
 from pathlib import Path
 
-CACHE = Path(os.environ.get("CACHE") or Path.home() / ".cache/barnabas-interop")
+from tests.support import resources
+from tests.support.cluster import Broker, free_ports, wait_for
+from tests.support.java import compiled, java
+from tests.support.software import Barnabas
+
 CLUSTER_ID = "c3RhcnR1cC1jb21wYXJpcw"
 TIMEOUT_SECONDS = 120
 # These only make Kafka start and stop sooner. They precede the input's settings, which override them.
@@ -27,21 +26,9 @@ class Java:
     """A JVM with Kafka's jars and the classes of this folder."""
 
     def __init__(self, log, environment=None):
-        self.process = subprocess.Popen([*self.command(), "Startup"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        command = java("-Xmx512m", "Startup", class_path=[compiled(Path(__file__).parent)], log_level="warn")
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=log, encoding="utf-8", env={**os.environ, **(environment or {})})
-
-    @staticmethod
-    def command():
-        """Returns the command line up to the main class, and compiles the classes if they have changed."""
-        sources = sorted(Path(__file__).parent.rglob("*.java"))
-        jars = CACHE / "java/jars/*"
-        classes = CACHE / "startup" / hashlib.sha256(b"".join(path.read_bytes() for path in sources)).hexdigest()[:16]
-        options = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
-        if not (classes / "complete").exists():
-            subprocess.run(["javac", *("-J" + option for option in options), "-proc:none", "-cp", jars, "-d", classes,
-                            *sources], check=True)
-            (classes / "complete").touch()
-        return ["java", "-Xmx512m", *options, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{classes}:{jars}"]
 
     def call(self, name, argument=None):
         """Returns the result of `public static Object method(JsonNode)`, which is named as "Class.method"."""
@@ -92,9 +79,7 @@ class Node:
     def __init__(self, folder):
         self.folder = Path(folder)
         self.config = self.folder / "server.properties"
-        with contextlib.ExitStack() as stack:
-            sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
-            self.port, self.internal_port, self.controller_port = (each.getsockname()[1] for each in sockets)
+        self.port, self.internal_port, self.controller_port = free_ports(3)
 
     def expand(self, text):
         for name, value in (("PORT", self.port), ("INTERNAL_PORT", self.internal_port),
@@ -177,7 +162,7 @@ def try_clients(context, case, node):
 
 
 def run_kafka(context, case):
-    with tempfile.TemporaryDirectory(dir=context.folder) as folder:
+    with tempfile.TemporaryDirectory(dir=context.folder) as folder, resources.scope():
         node = Node(folder)
         java = Java(context.log, case.variables(node)) if case.environment else context.java
         try:
@@ -194,38 +179,34 @@ def run_kafka(context, case):
                 java.call("Startup.setProperties", {})
 
 
-def wait_until_ready(process):
-    """Returns False if barnabasd exits before it prints its address."""
-    output = b""
-    while b"address " not in output:
-        if not select.select([process.stdout], [], [], TIMEOUT_SECONDS)[0]:
-            raise TimeoutError("barnabasd neither started nor exited")
-        more = os.read(process.stdout.fileno(), 4096)
-        if not more:
-            return False
-        output += more
-    return True
+@dataclasses.dataclass(frozen=True)
+class InputCommand(Barnabas):
+    """Runs barnabasd with an input's own command line, which is part of what is tested."""
+    words: tuple = ()
+
+    def command(self, node):
+        return list(self.words)
+
+    def is_ready(self, node):
+        return b"address " in Path(node.out_path).read_bytes()
 
 
 def run_barnabas(context, case):
-    node = Node(tempfile.mkdtemp(dir=context.folder))
-    options = " ".join(f"-D{name}={value}" for name, value in case.java_properties.items())
-    environment = {**os.environ, "KAFKA_OPTS": options, **case.variables(node)}
-    with open(node.folder / "log", "w") as log, subprocess.Popen(
-            case.barnabas_command(context.barnabasd, node), stdout=subprocess.PIPE, stderr=log, env=environment) as process:
-        try:
-            if wait_until_ready(process):
-                verdict = try_clients(context, case, node)
-                process.terminate()
-            else:
-                verdict = Verdict(not case.runs and process.wait(TIMEOUT_SECONDS) == 0)
-            process.communicate(timeout=TIMEOUT_SECONDS)
-        finally:
-            process.kill()
-    verdict.output = (node.folder / "log").read_text(errors="replace") + verdict.output
-    shutil.rmtree(node.folder)
-    if process.returncode < 0 or (process.returncode == 0) != verdict.starts or "Sanitizer" in verdict.output:
-        raise RuntimeError(f"barnabasd ended with status {process.returncode}:\n{verdict.output[-2000:]}")
+    with tempfile.TemporaryDirectory(dir=context.folder) as folder, resources.scope():
+        node = Node(folder)
+        broker = Broker(software=InputCommand(words=tuple(case.barnabas_command(context.barnabasd, node))))
+        options = " ".join(f"-D{name}={value}" for name, value in case.java_properties.items())
+        broker.environment = {"KAFKA_OPTS": options, **case.variables(node)}
+        broker.start(wait=False)
+        wait_for("barnabasd starts or exits", lambda: broker.software.is_ready(broker) or not broker.is_running(), TIMEOUT_SECONDS)
+        if broker.software.is_ready(broker):
+            verdict = try_clients(context, case, node)
+        else:
+            verdict = Verdict(not case.runs and broker.process.returncode == 0)
+        status = broker.stop(TIMEOUT_SECONDS)
+        verdict.output = Path(broker.log_path).read_text(errors="replace") + verdict.output
+    if status < 0 or (status == 0) != verdict.starts or "Sanitizer" in verdict.output:
+        raise RuntimeError(f"barnabasd ended with status {status}:\n{verdict.output[-2000:]}")
     return verdict
 
 

@@ -1,5 +1,5 @@
 /* The expected signatures are from aws-msk-iam-auth 2.3.6 (Maven) and
- * aws-msk-iam-sasl-signer-python 1.0.2 (PyPI), as tests/interop/msk_iam/compare.py prints them. */
+ * aws-msk-iam-sasl-signer-python 1.0.2 (PyPI), as tests/interop/test_msk_iam.py prints them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

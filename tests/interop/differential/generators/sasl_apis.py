@@ -1,4 +1,4 @@
-"""SCRAM administration, and SASL and token requests on a listener without SASL. ../sasl.py and ../authorization.py compare real logins."""
+"""SCRAM administration, and SASL and token requests on a listener without SASL. ../test_sasl.py and ../authorization.py compare real logins."""
 from ..scenario import Changes, generator
 
 

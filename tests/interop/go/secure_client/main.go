@@ -1,4 +1,4 @@
-// The franz-go client of ../../secure_clients.py.
+// The franz-go client of ../../test_secure_clients.py.
 package main
 
 import (

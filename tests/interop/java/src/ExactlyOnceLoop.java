@@ -1,4 +1,4 @@
-// A consume-transform-produce loop for exactly_once.py. It doubles each number, and aborts every fifth transaction.
+// A consume-transform-produce loop for test_exactly_once.py. It doubles each number, and aborts every fifth transaction.
 // Usage: ExactlyOnceLoop BOOTSTRAP NAME
 import java.time.Duration;
 import java.util.*;

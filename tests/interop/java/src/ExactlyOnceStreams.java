@@ -1,4 +1,4 @@
-// A Kafka Streams application for exactly_once.py. It repartitions numbers by their last digit, and emits every running sum.
+// A Kafka Streams application for test_exactly_once.py. It repartitions numbers by their last digit, and emits every running sum.
 // Usage: ExactlyOnceStreams BOOTSTRAP NAME GROUP_PROTOCOL
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;

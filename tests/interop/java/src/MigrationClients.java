@@ -1,4 +1,4 @@
-// The Java clients of migration.py, which read the topic "orders" until they are killed. The argument is a properties file.
+// The Java clients of test_migration.py, which read the topic "orders" until they are killed. The argument is a properties file.
 import java.io.FileReader;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-// The Java client of ../../secure_clients.py.
+// The Java client of ../../test_secure_clients.py.
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;

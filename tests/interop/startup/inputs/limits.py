@@ -38,7 +38,8 @@ class Values(Input):
 
 
 def generate(context):
-    base = {name: Node(context.folder).expand(str(value)) for name, value in Input("").all_settings().items()}
+    node = Node(context.folder)
+    base = {name: node.expand(str(value)) for name, value in Input("").all_settings().items()}
     for name, values in context.java.call("Configurations.limits", base).items():
         for reason, ranges in USABLE.items():
             unusable = tuple(value for value in values if name in ranges and int(value) not in ranges[name])

@@ -1,0 +1,108 @@
+"""The parts of tests/long.sh that run C programs and scripts. That script makes the builds and describes the variables."""
+import os
+import subprocess
+
+import pytest
+
+from tests.support.programs import BUILD, ROOT, built
+from tests.support.variants import LONG_SEED
+
+pytestmark = pytest.mark.long
+
+SIM = built('tests/sim/sim')
+ASAN_BUILD, CLANG_BUILD = ROOT / 'build/asan', ROOT / 'build/clang'
+SIM_SEEDS = int(os.environ.get('SIM_SEEDS') or 20000)
+FUZZ_SECONDS = int(os.environ.get('FUZZ_SECONDS') or 600)
+FUZZERS = sorted(path.stem for path in (ROOT / 'tests/fuzz').rglob('fuzz_*.c'))
+# The number of seeds for each mode of the simulator.
+SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': SIM_SEEDS // 10,
+             **{'--link-faults --servers %d' % servers: SIM_SEEDS // 100 + 11 for servers in (3, 5, 6)}}
+
+
+def run(*command, **options):
+    subprocess.run(list(map(str, command)), cwd=ROOT, check=True, **options)
+
+
+@pytest.mark.fuzz
+@pytest.mark.parametrize('name', FUZZERS)
+def test_fuzzer(name):
+    corpus, found, log = BUILD / 'corpus' / name, BUILD / 'found', BUILD / (name + '.log')
+    corpus.mkdir(parents=True, exist_ok=True)
+    found.mkdir(exist_ok=True)
+    print('The output is in', log)
+    with open(log, 'w') as output:
+        run(built('tests/fuzz/' + name), '-max_total_time=%d' % FUZZ_SECONDS, '-print_final_stats=1', '-rss_limit_mb=1024',
+            '-artifact_prefix=%s/%s-' % (found, name), corpus, *ROOT.glob('tests/fuzz/corpus/' + name), stdout=output, stderr=output)
+
+
+@pytest.mark.sim
+@pytest.mark.parametrize('mode', SIM_MODES)
+def test_simulator(mode):
+    run(SIM, *mode.split(), '--seed', LONG_SEED, '--count', SIM_MODES[mode])
+
+
+@pytest.mark.sim
+def test_both_compilers_give_the_same_runs():
+    run('tests/sim/compare_builds.py', '--count', 5, SIM, CLANG_BUILD / 'tests/sim/sim')
+
+
+@pytest.mark.sim
+def test_console_verdicts():
+    run(built('tests/console/simulation/test_console_verdicts'), 1, 1000)
+
+
+@pytest.mark.mutants
+def test_every_mutant_is_caught():
+    run('tests/mutants/run.py', '--build', BUILD)
+
+
+@pytest.mark.exhaustive
+def test_exhaustive_tests_under_sanitizers():
+    pattern = subprocess.check_output(['bash', '-c', '. tests/exhaustive_tests.sh && echo -n "$EXHAUSTIVE_PATTERN"'], cwd=ROOT, text=True)
+    run('ctest', '--test-dir', ASAN_BUILD, '--output-on-failure', '--no-tests=error', '-j', len(os.sched_getaffinity(0)), '-R', pattern)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize('options', ['--count 100', '--quorum --count 200'])
+def test_simulator_under_sanitizers(options):
+    run(ASAN_BUILD / 'tests/sim/sim', '--seed', LONG_SEED, *options.split())
+
+
+@pytest.mark.exhaustive
+def test_growth_of_instruction_counts():
+    run(built('tests/broker/test_request_work'))
+
+
+@pytest.mark.clang
+def test_build_with_clang():
+    run('tests/lint/compiler_warnings.sh', 'clang')
+
+
+@pytest.mark.power
+def test_power_failures_of_a_cluster():
+    run(SIM, '--seed', LONG_SEED, '--count', 2000, '--blackouts', 200, '--acked', 1000000)
+
+
+@pytest.mark.damage
+@pytest.mark.parametrize('program, flips', [('unit/log/test_log_corruption', '10000'), ('broker/test_corrupt_startup_files', '1')])
+def test_truncations_and_flipped_bits(program, flips):
+    run(built('tests/' + program), env=dict(os.environ, LOG_FLIPS=flips))
+
+
+@pytest.mark.image
+@pytest.mark.root
+def test_container_image():
+    run('tests/service/image.sh')
+
+
+@pytest.mark.arm64
+@pytest.mark.root
+def test_arm64():
+    run('tests/service/arm64.sh')
+
+
+@pytest.mark.debian
+@pytest.mark.root
+@pytest.mark.parametrize('release', ['bookworm', 'trixie'])
+def test_fresh_debian(release):
+    run('tests/service/fresh_debian.sh', release)
