@@ -1,24 +1,27 @@
 """Checks that module dependencies are acyclic, and that includes and symbols follow the declared dependencies."""
 
-import graphlib
-import os
 import re
-import subprocess
 
-from source_tree import Finding
+from source_tree import Finding, line_of
 
-INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
+INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
-MODULES_WITHOUT_FILE_CYCLES = ("controller",)
+
+
+def includes(tree, path):
+    """Yields (line, included path) for each #include with quotes."""
+    text = tree.text(path)
+    for match in INCLUDE.finditer(text):
+        if not text[text.rfind("\n", 0, match.start()) + 1:match.start()].strip():
+            yield line_of(match), match[1]
 
 
 def check_parent_includes(tree):
     for path in tree.c_files():
-        for number, line in tree.lines(path):
-            match = INCLUDE.match(line)
-            if match and ".." in match.group(1).split("/"):
-                yield Finding("include-parent", path, number, f'"{match.group(1)}" contains ".."',
+        for number, included in includes(tree, path):
+            if ".." in included.split("/"):
+                yield Finding("include-parent", path, number, f'"{included}" contains ".."',
                               "use a path from the repository root")
 
 
@@ -48,11 +51,9 @@ def check_includes(tree):
     for path in tree.c_files():
         modules = tree.modules_of(path)
         reached = set().union(*(tree.closure(module.name) for module in modules))
-        for number, line in tree.lines(path):
-            match = INCLUDE.match(line)
-            if not match or ".." in match.group(1):
+        for number, included in includes(tree, path):
+            if ".." in included:
                 continue
-            included = match.group(1)
             if path.startswith("console/") and included.startswith("broker/"):
                 yield Finding("include", path, number, f'"{included}" is included by the console',
                               "the console must not depend on broker code")
@@ -69,58 +70,19 @@ def check_includes(tree):
                               f"add {others[0]} to USES if it is a lower layer, or else use a callback")
 
 
-def symbols(archive):
-    """Returns two maps for a static library: from a symbol to the file that defines it, and to the files using it."""
-    done = subprocess.run(["nm", "-P", "-g", archive], capture_output=True, text=True, check=True)
-    defined = {}
-    undefined = {}
-    member = ""
-    for line in done.stdout.split("\n"):
-        head = re.match(r".*\[(.*)\]:$", line)
-        fields = line.split()
-        if head:
-            member = head.group(1).removesuffix(".o")
-        elif len(fields) >= 2 and fields[1] in "Uvw":
-            undefined.setdefault(fields[0], []).append(member)
-        elif len(fields) >= 2:
-            defined[fields[0]] = member
-    return defined, undefined
-
-
 def check_symbols(tree):
-    tables = {}
-    for module in tree.modules.values():
-        if not os.path.exists(module.archive):
-            yield Finding("symbol", module.folder + "/CMakeLists.txt", 1,
-                          f"{module.archive} is not built", "build all targets first")
-            continue
-        tables[module.name] = symbols(module.archive)
-    for name, (own, undefined) in sorted(tables.items()):
+    for module in tree.unbuilt_modules():
+        yield Finding("symbol", module.folder + "/CMakeLists.txt", 1,
+                      f"{module.archive} is not built", "build all targets first")
+    for name, (own, undefined) in sorted(tree.symbols.items()):
         closure = tree.closure(name)
-        for symbol, users in sorted(undefined.items()):
-            definers = [other for other, table in tables.items() if symbol in table[0]]
-            if symbol not in own and definers and not closure.intersection(definers):
-                yield Finding("symbol", f"{tree.modules[name].folder}/{users[0]}", 1,
+        for symbol in sorted(undefined.keys() - own.keys()):
+            definers = [other for other, table in tree.symbols.items() if symbol in table.defined]
+            if definers and not closure.intersection(definers):
+                yield Finding("symbol", undefined[symbol][0], 1,
                               f"{symbol} is in {definers[0]}, which {name} does not use",
                               f"add {definers[0]} to USES if it is a lower layer, or else use a callback",
                               symbol)
-
-
-def check_file_cycles(tree):
-    for module in tree.modules.values():
-        if module.name not in MODULES_WITHOUT_FILE_CYCLES or not os.path.exists(module.archive):
-            continue
-        defined, undefined = symbols(module.archive)
-        if any(member.startswith("unity_") for member in defined.values()):
-            continue  # A unity build hides the files. tests/run.sh checks an ordinary build.
-        order = graphlib.TopologicalSorter()
-        for symbol in sorted(undefined.keys() & defined.keys()):
-            order.add(defined[symbol], *undefined[symbol])
-        try:
-            order.prepare()
-        except graphlib.CycleError as error:
-            yield Finding("cycle", module.folder + "/CMakeLists.txt", 1, " calls ".join(error.args[1]),
-                          "move the shared function to a lower file, or else use a callback")
 
 
 def check_action_kinds(tree):
@@ -133,4 +95,4 @@ def check_action_kinds(tree):
 
 
 CHECKS = [check_parent_includes, check_action_kinds]
-MODULE_CHECKS = [check_dependencies, check_includes, check_symbols, check_file_cycles]
+MODULE_CHECKS = [check_dependencies, check_includes, check_symbols]

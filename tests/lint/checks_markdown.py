@@ -9,6 +9,7 @@ from source_tree import Finding
 LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")
 REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|findings|tests)/[\w./*@-]*")
+CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
 
 
 def anchors(tree, path):
@@ -36,7 +37,7 @@ def check_paths(tree):
             fenced ^= line.startswith("```")
             code = line if fenced or line.startswith("    ") else " ".join(CODE_SPAN.findall(line))
             for target in REPOSITORY_PATH.findall(code):
-                if not glob.glob(os.path.join(glob.escape(tree.root), target.rstrip("."))):
+                if target not in CREATED_BY_THE_READER and not glob.glob(os.path.join(glob.escape(tree.root), target.rstrip("."))):
                     yield Finding("path", path, number, f"{target} does not exist", "correct the path")
 
 

@@ -35,17 +35,13 @@ def rows(tree):
                 at = None
 
 
-def text_of(tree, path):
-    return "\n".join(line for _, line in tree.lines(path))
-
-
 def keys_read(tree):
     """Returns the setting names that the code mentions. Reading a topic setting also reads its broker synonyms."""
     read = set()
     pairs = []
     for path in tree.c_files():
         if path.startswith(("broker/", "common/")) and not path.startswith(NOT_READERS):
-            text = ASSIGNMENT.sub("", text_of(tree, path))
+            text = ASSIGNMENT.sub("", tree.text(path))
             if path == SYNONYMS:
                 pairs = PAIR.findall(text)
                 text = PAIR.sub("", text)

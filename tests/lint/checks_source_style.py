@@ -1,10 +1,11 @@
 """Per-file checks: whitespace, line and function length, banned calls and shell syntax."""
 
+import functools
+import os
 import re
 import subprocess
-import os
 
-from source_tree import Finding
+from source_tree import CALL, Finding, line_of
 
 FILE_LINES = 600
 FUNCTION_LINES = 70
@@ -26,7 +27,8 @@ BANNED = [
     (r"socket|getaddrinfo|epoll_\w+|poll|select", "env_listen, env_connect"),
     (r"sleep|usleep|nanosleep", "env_timer_set"),
 ]
-MARKER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X)\b")
+UNFINISHED_WORDS = ("TO" "DO", "FIX" "ME", "XX" "X")
+MARKER = re.compile(rf"\b({'|'.join(UNFINISHED_WORDS)})\b")
 
 
 def check_top_level(tree):
@@ -39,10 +41,11 @@ def check_top_level(tree):
 def check_lines(tree):
     for path in tree.text_files():
         is_c = path.endswith((".c", ".h"))
+        may_be_unfinished = any(word in tree.text(path) for word in UNFINISHED_WORDS)
         for number, line in tree.lines(path):
             if line != line.rstrip() and not path.endswith(".md"):
                 yield Finding("blank", path, number, "trailing whitespace", "remove it")
-            if MARKER.search(line):
+            if may_be_unfinished and MARKER.search(line):
                 yield Finding("marker", path, number, f"'{MARKER.search(line).group(1)}'",
                               "finish the work, or open an issue")
             if is_c and "\t" in line:
@@ -61,34 +64,9 @@ def check_file_length(tree):
                               "consider a split if it has more than one responsibility")
 
 
-def functions(tree, path):
-    """Yields (name, first line, line count) for each C function. A function's braces must be in the first column."""
-    head = []
-    body_from = None
-    for number, line in tree.code_lines(path):
-        if body_from is not None:
-            if line.startswith("}"):
-                signature = " ".join(text for _, text in head)
-                name = re.search(r"(\w+)\s*\(", signature)
-                first = head[0][0] if head else body_from
-                if name:
-                    yield name.group(1), first, number - first + 1
-                head = []
-                body_from = None
-        elif line.rstrip() == "{":
-            body_from = number
-        elif not line.strip() or line[0] in "#}" or line.rstrip().endswith((";", ",", "{")) \
-                and not line[0].isspace() and "(" not in line:
-            head = []
-        elif line.rstrip().endswith(";"):
-            head = []
-        else:
-            head.append((number, line))
-
-
 def check_function_length(tree):
     for path in tree.c_files():
-        for name, first, count in functions(tree, path):
+        for name, first, count, _ in tree.functions(path):
             if count > FUNCTION_LINES:
                 yield Finding("function-length", path, first, f"{name} has {count} lines",
                               f"split it into functions of at most {FUNCTION_LINES} lines", name)
@@ -96,7 +74,7 @@ def check_function_length(tree):
 
 def check_extern(tree):
     for path in tree.c_files():
-        if path.endswith(".c"):
+        if path.endswith(".c") and "extern" in tree.text(path):
             for number, line in tree.code_lines(path):
                 # The command table declares the actions that it points at, so that no header has to list them.
                 is_action = line.startswith("extern const struct action_ops ")
@@ -105,16 +83,20 @@ def check_extern(tree):
                                   "include the header that declares it")
 
 
+@functools.cache
+def replacement_for(name):
+    """Returns what to use instead of a banned function, or None."""
+    return next((instead for names, instead in BANNED if re.fullmatch(names, name)), None)
+
+
 def check_calls(tree):
-    banned = [(re.compile(rf"(?<![\w.>])({names})\s*\("), instead) for names, instead in BANNED]
     for path in tree.c_files():
         if path.startswith(OS_ACCESS_ALLOWED):
             continue
-        for number, line in tree.code_lines(path):
-            for pattern, instead in banned:
-                for match in pattern.finditer(line):
-                    yield Finding("call", path, number, f"{match.group(1)} must not be called in this module",
-                                  f"use {instead}", match.group(1))
+        for call in CALL.finditer(tree.code(path)):
+            if instead := replacement_for(call[1]):
+                yield Finding("call", path, line_of(call), f"{call[1]} must not be called in this module",
+                              f"use {instead}", call[1])
 
 
 def check_shell(tree):
@@ -133,7 +115,7 @@ def check_tests_are_built(tree):
         match = re.fullmatch(r"(tests/.*/)test_(\w+)\.c", path)
         if match:
             lists = match[1] + "CMakeLists.txt"
-            if lists not in tree.files or not any(re.search(match[2] + r"\b|GLOB ", line) for _, line in tree.lines(lists)):
+            if lists not in tree.files or not re.search(match[2] + r"\b|GLOB ", tree.text(lists)):
                 yield Finding("unbuilt-test", path, 1, "no target builds this test", "add it to " + lists)
 
 

@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 """Checks the source tree against the project's coding rules.
 
-    lint.py ROOT [BUILD]
-
-With a build directory BUILD, module dependencies are checked too. Each finding is printed as "file:line:
+With an up-to-date build BUILD of ROOT, module dependencies and call cycles are checked too. Each finding is printed as "file:line:
 problem: remedy". The exit status is 1 if any finding is not advisory. To suppress a finding, list it in
 tests/lint/exceptions.txt.
+
+--lower-baselines first records the functions and call cycles that have shrunk. It never adds or raises an entry.
 """
 
-import os
+import argparse
+import gc
 import re
 import sys
 
+import checks_complexity
 import checks_python
 import checks_layering
 import checks_markdown
@@ -22,7 +24,7 @@ from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length"}
-SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting"}
+SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting", "sys-path"}
 
 
 class Exceptions:
@@ -59,11 +61,12 @@ class Exceptions:
 
 
 def run(root, build=None):
-    tree = Tree(root, os.path.join(build, "modules.txt") if build else None)
+    tree = Tree(root, build)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS)
+              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
+              + checks_complexity.CHECKS)
     if build:
-        checks = checks + checks_layering.MODULE_CHECKS
+        checks = checks + checks_layering.MODULE_CHECKS + checks_complexity.MODULE_CHECKS
     exceptions = Exceptions(tree)
     findings = list(exceptions.findings)
     for check in checks:
@@ -72,11 +75,23 @@ def run(root, build=None):
     return findings
 
 
+def lower_baselines(root, build):
+    tree = Tree(root, build)
+    if not tree.modules or tree.unbuilt_modules():
+        sys.exit("lint: --lower-baselines needs a build directory in which all modules are built")
+    checks_complexity.lower_baselines(tree)
+
+
 def main():
-    if len(sys.argv) not in (2, 3):
-        print(__doc__.strip(), file=sys.stderr)
-        return 2
-    findings = run(*sys.argv[1:])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--lower-baselines", action="store_true")
+    parser.add_argument("root", metavar="ROOT")
+    parser.add_argument("build", metavar="BUILD", nargs="?")
+    args = parser.parse_args()
+    gc.disable()  # The checks make no reference cycles, and searching the syntax trees for them is slow.
+    if args.lower_baselines:
+        lower_baselines(args.root, args.build)
+    findings = run(args.root, args.build)
     for finding in findings:
         print(f"{finding} (advisory)" if finding.rule in ADVISORY else finding)
     errors = sum(finding.rule not in ADVISORY for finding in findings)

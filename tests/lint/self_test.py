@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
 """Tests lint.py: each case adds a violation to a small source tree and checks the reported rule and location."""
 
+import glob
+import json
 import os
 import subprocess
 import tempfile
 import unittest
 
 import lint
+from checks_complexity import BRANCHES, CYCLES
 
 LOW_C = '#include "common/low/low.h"\n\nint low_answer(void)\n{\n    return 42;\n}\n'
 HIGH_C = ('#include "broker/high/high.h"\n\n#include "common/low/low.h"\n\n'
@@ -33,6 +36,9 @@ class LintTest(unittest.TestCase):
         self.write("broker/side/side.c", "int side_answer(void);\nint side_answer(void)\n"
                                          "{\n    return 1;\n}\n")
         self.write("tests/lint/exceptions.txt", "# none\n")
+        self.write(BRANCHES, "")
+        self.write(CYCLES, "")
+        self.optimization = "-O0"
 
     def tearDown(self):
         self.folder.cleanup()
@@ -43,17 +49,25 @@ class LintTest(unittest.TestCase):
         with open(path, "w", encoding="utf-8") as f:
             f.write(text)
 
-    def add(self, path, text):
+    def read(self, path):
         with open(os.path.join(self.root, path), encoding="utf-8") as f:
-            self.write(path, f.read() + text)
+            return f.read()
+
+    def add(self, path, text):
+        self.write(path, self.read(path) + text)
 
     def compile(self):
+        """Builds each module NAME from the files NAME*.c below its folder, with CMake's layout."""
+        commands = []
         for name, (folder, _) in self.modules.items():
-            source = os.path.join(self.root, folder, name + ".c")
-            obj = os.path.join(self.build, name + ".c.o")
-            subprocess.run(["cc", "-I", self.root, "-c", source, "-o", obj], check=True)
-            subprocess.run(["ar", "rc", os.path.join(self.build, f"lib{name}.a"), obj],
-                           check=True)
+            for source in glob.glob(f"{self.root}/{folder}/**/{name}*.c", recursive=True):
+                output = f"CMakeFiles/{name}.dir/{len(commands)}.c.o"
+                command = ["cc", self.optimization, "-I", self.root, "-o", output, "-c", source]
+                commands.append({"directory": self.build, "command": " ".join(command), "file": source})
+                os.makedirs(os.path.join(self.build, os.path.dirname(output)), exist_ok=True)
+                subprocess.run(command, cwd=self.build, check=True)
+            self.write(f"{self.build}/lib{name}.a", "")
+        self.write(f"{self.build}/compile_commands.json", json.dumps(commands))
 
     def found(self):
         with open(os.path.join(self.build, "modules.txt"), "w", encoding="utf-8") as f:
@@ -121,6 +135,76 @@ class LintTest(unittest.TestCase):
         self.add("common/low/low.c", self.long_function(71).replace("longer", "longest"))
         self.expect(("function-length", "common/low/low.c", 77))
 
+    def write_branches(self, **counts):
+        seven = "    if (a && b || c) for (;;) while (a ? b : c) FOR_EACH(x) iffy(\"if\"); /* if */\n"
+        self.write("console/a.c", "".join(f"int {name}(void)\n{{\n{seven}" + "    case 1:\n" * (count - 8) + "}\n"
+                                          for name, count in counts.items()))
+
+    def test_branches(self):
+        self.write_branches(f=20)
+        self.expect()
+        self.write_branches(f=21)
+        self.expect(("branches", "console/a.c", 1))
+        self.write(BRANCHES, "console/a.c f 22\n")
+        self.expect(("baseline", BRANCHES, 1))
+        self.write_branches(f=22)
+        self.expect()
+
+    def test_lowering_never_raises_branches(self):
+        self.write(BRANCHES, "# Kept.\n" + "".join(f"console/a.c {name} 22\n" for name in ("grown", "shrunk", "simple", "gone")))
+        self.write_branches(grown=23, new=21, shrunk=21, simple=20)
+        self.expect(("branches", "console/a.c", 1), ("branches", "console/a.c", 20),
+                    *[("baseline", BRANCHES, line) for line in (3, 4, 5)])
+        lint.lower_baselines(self.root, self.build)
+        self.assertEqual(self.read(BRANCHES), "# Kept.\nconsole/a.c grown 22\nconsole/a.c shrunk 21\n")
+
+    def write_calls(self, **bodies):
+        """Defines each function in a file of its own. The files differ only in their folders."""
+        self.write("common/low/calls.h", "void a(void), b(void), c(void), d(void);\n#define CALL_A() \\\n    call_a()\n"
+                                         "static inline void call_a(void)\n{\n    a();\n}\n")
+        for name, body in bodies.items():
+            self.write(f"common/low/{name}/low.c", f'#include "common/low/calls.h"\nvoid {name}(void)\n{{\n    {body};\n}}\n')
+
+    def test_new_file_cycle(self):
+        self.write_calls(a="b()", b="struct a *p = 0; /* a() */")
+        self.expect()
+        self.write_calls(b="CALL_A()")
+        self.expect(("file-cycle", "common/low/a/low.c", 1))
+        self.assertIn("(common/low/a/low.c uses b, common/low/b/low.c uses a)", lint.run(self.root, self.build)[0].problem)
+
+    def test_file_cycle_through_a_pasted_name(self):
+        self.write_calls(a="b()", b="#define HANDLER(x, y) x##y\n    void (*volatile handler)(void) = HANDLER(a,)")
+        self.expect(("file-cycle", "common/low/a/low.c", 1))
+
+    def test_file_cycle_that_the_optimizer_removes(self):
+        self.write_calls(a="b()", b="int never = 0; if (never) a()")
+        for self.optimization in ("-O0", "-O2"):
+            self.expect(("file-cycle", "common/low/a/low.c", 1))
+
+    def test_file_cycles_split_but_do_not_merge(self):
+        self.write(CYCLES, "common/low: a/low.c b/low.c\n    c/low.c d/low.c\n")
+        self.write_calls(a="b()", b="a(); c()", c="d()", d="c(); a()")
+        self.expect()
+        for body, finding in (("c()", ("baseline", CYCLES, 1)), ("c(); a()", ("file-cycle", "common/low/c/low.c", 1))):
+            self.write_calls(d=body)
+            self.expect(finding)
+            lint.lower_baselines(self.root, self.build)
+            self.assertEqual(self.read(CYCLES), "common/low: a/low.c b/low.c\ncommon/low: c/low.c d/low.c\n")
+
+    def test_file_replaces_another_in_a_cycle(self):
+        self.write(CYCLES, "common/low: a/low.c b/low.c c/low.c\n")
+        self.write_calls(a="b()", b="d()", c="a()", d="a()")
+        self.expect(("baseline", CYCLES, 1), ("file-cycle", "common/low/d/low.c", 1))
+        lint.lower_baselines(self.root, self.build)
+        self.assertEqual(self.read(CYCLES), "common/low: a/low.c b/low.c\n")
+
+    def test_unbuilt_module(self):
+        self.expect()
+        os.remove(f"{self.build}/liblow.a")
+        self.assertEqual([finding.rule for finding in lint.run(self.root, self.build)], ["symbol"])
+        for build in (self.build, None):
+            self.assertRaises(SystemExit, lint.lower_baselines, self.root, build)
+
     def test_exceptions(self):
         self.add("common/low/low.c", self.long_function(71))
         row = "function-length common/low/low.c longer: it is one table of cases.\n"
@@ -169,6 +253,29 @@ class LintTest(unittest.TestCase):
         self.write("tests/bad.py", "x = 1\nif x:\n")
         self.expect(("python", "tests/high.py", 5), ("python", "tests/high.py", 6),
                     ("python", "tests/run", 4), ("python", "tests/bad.py", 2))
+
+    def test_python_packages(self):
+        self.write("tests/support/__init__.py", "ROOT = 1\n")
+        self.write("tests/support/node.py", "def start():\n    pass\n")
+        self.write("tests/other/node.py", "gone = 1\n")
+        lines = ["from tests.support import ROOT, node", "import tests.support.node", "from tests.support.node import start",
+                 "from ..support.node import start", "node.start()", "tests.support.node.start()"]
+        broken = ["from tests.support import gone", "import tests.gone.node"] + [line.replace("start", "gone") for line in lines[2:]]
+        self.write("tests/other/test_a.py", "\n".join(lines + broken))
+        self.expect(*[("python", "tests/other/test_a.py", line) for line in range(7, 13)])
+
+    def test_pytest_fixtures_and_hooks(self):
+        self.write("tests/node.py", "import pytest\n@pytest.fixture\ndef node():\n    pass\n")
+        self.write("tests/conftest.py", "from tests.node import node\ndef pytest_configure(config):\n    pass\n")
+        self.write("tests/test_a.py", "from tests import node\ndef test_a(node):\n    node.kill()\n")
+        self.expect()
+
+    def test_sys_path(self):
+        text = ("import site, sys\nfrom sys import path as p\nprint(sys.path[0], 'sys.path.append(1)')\n"
+                "sys.path.insert(0, 'a')\nsys.path[:0] = ['a']\nsys.path += ['a']\np.append('a')\nsite.addsitedir('a')\n")
+        self.write("tests/a.py", text)
+        self.write("conf/a.py", text)
+        self.expect(*[("sys-path", "tests/a.py", line) for line in range(4, 9)])
 
     def test_markdown_links(self):
         self.write("README.md", "# Two words\n[a](#two-words) [b](common/low) [c](https://example.org/x)\n")

@@ -1,5 +1,6 @@
 /* Loading transactional offset commits. The rules are those of OffsetMetadataManager in Apache
- * Kafka 4.3.1; tests/interop/test_data_dir_compatibility.py checks the main cases against Kafka 4.4.0.
+ * Kafka 4.3.1; tests/interop/test_data_dir_compatibility.py checks the main cases against
+ * Kafka 4.4.0.
  */
 #include <stdlib.h>
 

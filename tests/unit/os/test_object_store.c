@@ -1,5 +1,6 @@
 /* The contract of broker/env/object_store.h. Without arguments, this tests a temporary directory.
- * tests/interop/test_s3_contract.py passes the object_key=VALUE settings of an S3 server instead. With
+ * tests/interop/test_s3_contract.py passes the object_key=VALUE settings of an S3 server instead.
+ * With
  * --check before them, the program only prints the result of object_store_check(), and with --list
  * FOLDER the names in that folder. The variable SKIPPED_TESTS may hold a pattern of test names. */
 #include <setjmp.h>
