@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"
 
 #ifdef __SANITIZE_ADDRESS__
@@ -37,6 +38,7 @@ struct arguments {
     bool damage;
     bool stop;
     bool phases;
+    bool exemptions;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
     uint64_t blackouts;
     uint64_t acked; /* With --blackouts, the minimum number of acknowledged records. */
@@ -103,7 +105,8 @@ static int usage(void)
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
-          "  --stop         stop at the first failing seed\n",
+          "  --stop         stop at the first failing seed\n"
+          "  --exemptions   print every exemption of the checkers, with its count and reason\n",
           stderr);
     return 2;
 }
@@ -142,6 +145,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--disaster", &a->disaster},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
+        {"--exemptions", &a->exemptions},
     };
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         if (strcmp(option, flags[i].option) == 0) {
@@ -295,7 +299,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);
     if (result.failed) {
-        printf("seed %llu FAILED %s\n", (unsigned long long)seed, result.why);
+        printf("seed %llu FAILED %s [%s]\n", (unsigned long long)seed, result.why, result.checker);
     }
     if (a->twice) {
         struct simulation_result again;
@@ -341,6 +345,11 @@ int main(int argc, char **argv)
                  stats.acked >= a.acked;
     }
     abort_message[0] = '\0';
+    if (a.exemptions) {
+        exemptions_print_table();
+    } else {
+        exemptions_print_counts();
+    }
     print_summary(&stats, failures);
     bool met = !a.phases || (phase_report(&stats) && report_healing_coverage(&stats));
     return failures > 0 || !met || (a.blackouts > 0 && !enough) ? 1 : 0;

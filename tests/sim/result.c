@@ -2,8 +2,9 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
-void report_violation(struct run_status *status, const char *fmt, ...)
+void report_violation_in(const char *path, struct run_status *status, const char *fmt, ...)
 {
     if (status->failed) {
         return;
@@ -13,4 +14,5 @@ void report_violation(struct run_status *status, const char *fmt, ...)
     vsnprintf(status->why, sizeof status->why, fmt, args);
     va_end(args);
     status->failed = true;
+    status->checker = basename(path);
 }

@@ -645,6 +645,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     lost_records_finish(run);
     election_checker_finish(run);
     *result = (struct simulation_result){.failed = run->status.failed,
+                                         .checker = run->status.checker,
                                          .hash = result->hash ^ sim_hash(run->sim),
                                          .events = result->events + sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",

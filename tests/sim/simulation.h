@@ -295,6 +295,7 @@ struct simulation {
 struct simulation_result {
     bool failed;
     char why[1024];
+    const char *checker; /* As in struct run_status. */
     uint64_t hash;
     uint64_t events;
 };

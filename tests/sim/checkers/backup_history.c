@@ -10,6 +10,7 @@
 #include "broker/tier/backup.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { POLL_US = 20000, BATCH_MAX_BYTES = 1 << 22 };
@@ -250,8 +251,9 @@ const char *backup_history_segment_key(struct simulation *run, const struct know
     for (size_t i = 0; i < ARRAY_LENGTH(suffixes); i++) {
         key = arena_printf(arena, "%s%s", stem, suffixes[i]);
         if (sim_store_peek(run->sim, key) == NULL &&
-            !ARRAY_ANY(object, run->tiering->damage.objects, run->tiering->damage.count,
-                       strcmp(object->key, key) == 0)) {
+            !exempt(EXEMPT_OBJECT_REMOVED_BY_FAULT,
+                    ARRAY_ANY(object, run->tiering->damage.objects, run->tiering->damage.count,
+                              strcmp(object->key, key) == 0))) {
             return NULL;
         }
     }
@@ -340,6 +342,9 @@ static void check_report(const struct server *server, struct known_topic *topic,
     if (is_unclean(topic) && leader->leader_epoch > known->reported_leader_epoch &&
         (log_end(log) < known->reported_end ||
          log_epoch_at(log, known->reported_end - 1) != known->reported_record_epoch)) {
+        if (known->reported_end > 0) {
+            exemption_count(EXEMPT_BACKUP_UNCLEAN_ELECTION);
+        }
         known->reported_end = 0; /* The election has discarded reported records. */
     }
     known->reported_leader_epoch = leader->leader_epoch;
@@ -351,7 +356,9 @@ static void check_report(const struct server *server, struct known_topic *topic,
     int64_t offset = MAX(status.end_offset, log_start(log));
     const struct known_record *oldest = known_record_find(known, offset, leader->leader_epoch);
     bool is_from_restore = oldest != NULL && oldest->marker >= 0 && disaster_has_struck(run);
-    int64_t age_ms = oldest != NULL && !is_from_restore && status.end_offset >= 0
+    int64_t age_ms = oldest != NULL &&
+                             !exempt(EXEMPT_EXPOSURE_OF_RESTORE_MARKER, is_from_restore) &&
+                             status.end_offset >= 0
                          ? (sim_now_us(run->sim) - oldest->seen_us) / 1000
                          : 0;
     /* Any other record counts from when this process had it, because only its timestamp can show an
@@ -365,8 +372,10 @@ static void check_report(const struct server *server, struct known_topic *topic,
         age_ms = MAX(age_ms, (sim_now_us(run->sim) - holder.since_us) / 1000);
     }
     int64_t exposure_ms = sim_node_now_ms(server->node) - status.exposed_since_ms;
+    bool is_understated = exposure_ms + ROUNDING_MS < age_ms;
+    bool is_within_drift = exposure_ms + ROUNDING_MS >= age_ms * SLOWEST_CLOCK_PERCENT / 100;
     if (offset < replica_high_watermark(leader) &&
-        (!status.is_exposed || exposure_ms + ROUNDING_MS < age_ms * SLOWEST_CLOCK_PERCENT / 100)) {
+        (!status.is_exposed || (is_understated && !exempt(EXEMPT_CLOCK_DRIFT, is_within_drift)))) {
         report_violation(&run->status,
                          "server %d reports an exposure of %lld ms for %s-%d, but offset %lld "
                          "was committed %lld ms ago",
@@ -406,7 +415,8 @@ static void poll_topic(struct simulation *run, struct known_topic *topic)
             if (replica->backup != NULL) {
                 note_holder(server, &topic->partitions[i], replica);
             }
-            if (replica->leading && replica->backup != NULL && !may_be_discarded(run, topic) &&
+            if (replica->leading && replica->backup != NULL &&
+                !exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic)) &&
                 replica->leader_epoch >= topic->partitions[i].reported_leader_epoch) {
                 check_report(server, topic, replica);
             }
@@ -483,7 +493,7 @@ void backup_history_on_object(struct simulation *run, const char *key, bool is_d
         char id[UUID_TEXT_BYTES];
         const char *at = strstr(key, uuid_format(&topic->id, id));
         if (at != NULL && (is_deleted || strstr(key, BACKUP_FOLDER) != NULL) &&
-            !may_be_discarded(run, topic)) {
+            !exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic))) {
             poll_topic(run, topic);
             check_description(run, topic, at[UUID_TEXT_BYTES] - '0');
         }
@@ -513,7 +523,7 @@ static void find_outdated_partition(struct simulation *run, const struct known_t
     bool has_target = backup_history_has_target(run, topic->name);
     if (state == NULL || (log != NULL && !has_target && !log_configuration(log)->tiered)) {
         /* Brokers find a description by its segments, or by the description of the cluster. */
-        if (stored.segments.count > 0 && !run->disaster->has_late_put) {
+        if (stored.segments.count > 0 && !exempt(EXEMPT_LATE_OBJECT, run->disaster->has_late_put)) {
             err_set(why, "the description of %s-%d is left over", topic->name, index);
         }
     } else if (log == NULL || leader->backup == NULL || !exists ||

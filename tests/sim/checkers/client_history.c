@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/client_history_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 
 enum { VALUE_HEAD_BYTES = 16, OFFSETS_MAX = 1 << 24 };
 
@@ -187,7 +188,7 @@ void history_acked(struct client_history *history, int writer, int part, int64_t
     for (int32_t i = 0; i < count; i++) {
         history->acked += !stream->numbers[first + i].acked;
         stream->numbers[first + i].acked = true;
-        if (base_offset >= 0 && !history->losable[writer]) {
+        if (base_offset >= 0 && !exempt(EXEMPT_ACKS_ONE_OFFSET, history->losable[writer])) {
             record_offset(history, part, base_offset + i, writer, first + i, "an acknowledgement");
         }
     }
@@ -254,6 +255,7 @@ void history_lost(struct client_history *history, const char *name, int64_t firs
             struct history_record *n =
                 entry->writer >= 0 ? &p->streams[entry->writer].numbers[entry->number] : NULL;
             if (n != NULL && !n->acked && n->offset == offset) {
+                exemption_count(EXEMPT_RETRY_OF_LOST_BATCH);
                 n->offset = -1;
             }
         }
@@ -270,8 +272,9 @@ void history_check_end(struct client_history *history)
     for (int i = 0; i < history->part_count; i++) {
         for (int checker = 0; checker < history->writer_count; checker++) {
             const struct history_stream *stream = &history->parts[i].streams[checker];
-            for (size_t n = 0; n < stream->count && !history->losable[checker]; n++) {
-                if (stream->numbers[n].acked && stream->numbers[n].offset < 0) {
+            for (size_t n = 0; n < stream->count; n++) {
+                if (stream->numbers[n].acked && stream->numbers[n].offset < 0 &&
+                    !exempt(EXEMPT_ACKS_ONE_LOSS, history->losable[checker])) {
                     report_violation(history->status,
                                      "data loss: record %zu of producer %d was acknowledged but is "
                                      "missing from %s",

@@ -9,6 +9,7 @@
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 enum { SCAN_INTERVAL_US = 300000, BATCH_MAX_BYTES = 1 << 20 };
@@ -143,13 +144,14 @@ static void check_removed_offset(const struct tracked_log *tracked, const struct
     int64_t removed = log_removed_offset(replica_log(replica));
     const struct image_partition *partition =
         image_partition_of(server->broker->image, replica_topic_id(replica), tracked->partition);
-    if (run->reassigns || run->config.compaction_timeout_ms >= 0 || partition == NULL) {
+    bool may_pass = run->reassigns || run->config.compaction_timeout_ms >= 0;
+    if (partition == NULL) {
         return;
     }
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         int64_t reached = tracked->compaction->highest_offset[id - 1];
-        if (removed > reached && removed > 1) {
+        if (removed > reached && removed > 1 && !exempt(EXEMPT_COMPACTION_PAST_REPLICA, may_pass)) {
             report_violation(&run->status,
                              "server %d has removed tombstones or markers of %s up to offset %lld, "
                              "but server %d has only reached offset %lld",
@@ -190,7 +192,8 @@ void compaction_check_replica(struct tracked_log *tracked, const struct server *
     snprintf(path, sizeof path, "%s/%s", server_replica_dir(server, replica), tracked->name);
     sim_disk_walk(server->node, path, scan_file, &scan);
     /* A listed range may hold the tombstone or marker, and no consumer can pass it. */
-    if (!scan.unusable && log_damage_count(replica_log(replica)) == 0) {
+    if (!exempt(EXEMPT_SEGMENT_SWAP, scan.unusable) &&
+        !exempt(EXEMPT_DAMAGED_REPLICA, log_damage_count(replica_log(replica)) > 0)) {
         check_scan(&scan, tracked, server);
     }
     mem_free(scan.present.items);

@@ -17,6 +17,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
@@ -184,7 +185,10 @@ static struct committed_log *committed_log_of(struct election_checker *self,
     int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
     bool is_pending =
         restores_is_pending(checker_committed_image(self->run->checker), &replica->key.topic_id);
-    return tracked > 0 && !is_pending && !self->logs[tracked].is_lost ? &self->logs[tracked] : NULL;
+    return tracked > 0 && !exempt(EXEMPT_PENDING_RESTORE, is_pending) &&
+                   !self->logs[tracked].is_lost
+               ? &self->logs[tracked]
+               : NULL;
 }
 
 /* The simulated operator elects only while all replicas run. The last known leader asks the others
@@ -215,10 +219,12 @@ static void check_leader(void *ctx, struct replica *replica)
     }
     sim_note(self->run->sim, "%s-%d has lost the committed offsets %lld to %zu", replica->topic,
              replica->key.partition, (long long)end, committed->count - 1);
+    exemption_count(EXEMPT_UNCLEAN_ELECTION_LOSS);
     committed->is_lost = true;
     self->has_loss = true;
     for (int i = 0; i < self->run->broker_count; i++) {
-        if (committed->held[i] > end && was_consulted(replica, i + 1)) {
+        if (committed->held[i] > end &&
+            !exempt(EXEMPT_UNCONSULTED_REPLICA, !was_consulted(replica, i + 1))) {
             report_violation(&self->status,
                              "avoidable loss: server %d leads %s-%d without the committed offsets "
                              "%lld to %lld, which server %d had",
@@ -323,13 +329,15 @@ static void check_recovered(void *ctx, struct replica *replica)
         replica->leader_id < 0 ? NULL
                                : server_find_replica(&self->run->servers[replica->leader_id - 1],
                                                      replica->topic, replica->key.partition);
-    if (lost_records_block_leader(self->run, leader)) {
+    if (exempt(EXEMPT_DAMAGED_RECOVERY_SOURCE, lost_records_block_leader(self->run, leader))) {
         return;
     }
     if (leader == NULL || !leader->leading ||
-        (!isr_has(leader, id) && replica_statistics(replica).conflict_offset < 0 &&
-         log_damage_count(leader->log) == 0 &&
-         !remote_history_blocks_follower(self->run, replica, leader))) {
+        (!isr_has(leader, id) &&
+         !exempt(EXEMPT_CONFLICTING_FOLLOWER, replica_statistics(replica).conflict_offset >= 0) &&
+         !exempt(EXEMPT_DAMAGED_LEADER, log_damage_count(leader->log) > 0) &&
+         !exempt(EXEMPT_LOST_REMOTE_STATE,
+                 remote_history_blocks_follower(self->run, replica, leader)))) {
         err_set(&self->pending, "server %d is not in sync with the leader %d of %s-%d", id,
                 replica->leader_id, replica->topic, replica->key.partition);
     }

@@ -12,6 +12,7 @@
 
 #include "broker/controller/broker_failover.h"
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"
 #include "tests/support/image_visitors.h"
 
@@ -58,7 +59,8 @@ static void check_replacement(const struct server *active, const struct server *
                          "the operator had set",
                          active->id, replaced->id);
     }
-    if (!is_running(replaced, session->broker_epoch) || sim_node_stalled(replaced->node)) {
+    if (!is_running(replaced, session->broker_epoch) ||
+        exempt(EXEMPT_STALLED_LEASE, sim_node_stalled(replaced->node))) {
         return;
     }
     const struct failure_detector *detector = &replaced->broker->failure_detector;
@@ -66,7 +68,8 @@ static void check_replacement(const struct server *active, const struct server *
     int64_t silent_ms = env_now_ms(active->broker->env) - session->evidence.last_ping_ms;
     bool is_granted = detector->leader_epoch == active->broker->controller->epoch &&
                       detector->leader.response_ms > 0;
-    if (is_granted && left_ms > STALL_MIN_MS + silent_ms * DRIFT_PERCENT / 100) {
+    if (is_granted && left_ms > STALL_MIN_MS &&
+        !exempt(EXEMPT_CLOCK_DRIFT, left_ms <= STALL_MIN_MS + silent_ms * DRIFT_PERCENT / 100)) {
         report_violation(&run->status,
                          "fencing: controller %d replaced broker %d with %lld ms of its lease left",
                          active->id, replaced->id, (long long)left_ms);
@@ -149,7 +152,8 @@ static void check_controller(struct simulation *run, struct server *active)
         state->is_unresponsive[b] = is_unresponsive;
     }
     /* A waiting request, such as AlterPartition, may have been handled in the same event. */
-    check_isrs(active, has_replaced && !has_fenced && !state->was_busy);
+    check_isrs(active, has_replaced &&
+                           !exempt(EXEMPT_CONCURRENT_ISR_CHANGE, has_fenced || state->was_busy));
     state->was_busy = controller_is_busy(controller);
 }
 

@@ -13,6 +13,7 @@
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/image_visitors.h"
 
@@ -156,7 +157,9 @@ static const char *check_replica(const struct census *census,
         }
         bool is_reported = goal_state(census, HEALING_REBUILD, id) == HEALING_GOAL_BLOCKED ||
                            goal_state(census, HEALING_DRAIN, id) == HEALING_GOAL_BLOCKED;
-        return is_reported ? NULL : "cannot move, and its goal is not reported as blocked";
+        return exempt(EXEMPT_BLOCKED_GOAL, is_reported)
+                   ? NULL
+                   : "cannot move, and its goal is not reported as blocked";
     }
     if (!is_stuck && !ids_contain(partition->isr, id)) {
         return "is not in sync";
@@ -174,7 +177,7 @@ static bool check_topic(void *ctx, const struct image_topic *topic)
         const struct image_partition *partition = topic->partitions[p];
         bool is_stuck = !has_working_leader(census->run, topic->name, partition) ||
                         lacks_remote_metadata(census, topic->name);
-        census->has_stuck_partition |= is_stuck;
+        census->has_stuck_partition |= exempt(EXEMPT_STUCK_PARTITION, is_stuck);
         census->stuck_moves += is_stuck && healing_owns_reassignment(census->image, &topic->id, p);
         for (int32_t i = 0; i < partition->replicas.count; i++) {
             const char *problem = check_replica(census, partition, i, is_stuck);
@@ -227,14 +230,16 @@ static void check_brokers(const struct census *census)
         }
         /* In a smaller cluster, an even share may be no replica. */
         if (is_empty && has_room(run, id) && is_enabled(census, HEALING_FILL) &&
-            most_replicas > run->broker_count && !census->has_stuck_partition &&
-            id == run->healing->unfilled_id) {
+            id == run->healing->unfilled_id &&
+            !exempt(EXEMPT_EMPTY_NEW_BROKER,
+                    most_replicas <= run->broker_count || census->has_stuck_partition)) {
             err_set(census->why, "the new broker %d is not filled", id);
         }
         if (healing_disk_percent(server) > DISK_THRESHOLD_PERCENT && !is_empty &&
             healing_is_broker_usable(run, id) && is_enabled(census, HEALING_DISK) &&
-            goal_state(census, HEALING_DISK, -1) != HEALING_GOAL_BLOCKED &&
-            goal_state(census, HEALING_DISK, -1) != HEALING_GOAL_WAITING) {
+            !exempt(EXEMPT_BLOCKED_GOAL,
+                    goal_state(census, HEALING_DISK, -1) == HEALING_GOAL_BLOCKED ||
+                        goal_state(census, HEALING_DISK, -1) == HEALING_GOAL_WAITING)) {
             err_set(census->why, "the disk of broker %d is %d %% full", id,
                     healing_disk_percent(server));
         }
@@ -258,7 +263,7 @@ static void check_leftovers(struct census *census)
         bool is_explained = goal->state == HEALING_GOAL_BLOCKED && goal->blocked.count > 0;
         is_explained |= goal->trigger == HEALING_DISK && goal->state == HEALING_GOAL_WAITING &&
                         !census->run->healing->awaits_disk_relief;
-        if (goal->state != HEALING_GOAL_DONE && !is_explained) {
+        if (goal->state != HEALING_GOAL_DONE && !exempt(EXEMPT_BLOCKED_GOAL, is_explained)) {
             err_set(census->why, "the goal %s of broker %d is still %s",
                     healing_trigger_name(goal->trigger), goal->broker_id,
                     healing_goal_state_name(goal->state));

@@ -21,6 +21,7 @@
 #include "broker/metadata/owned_moves.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/metadata_inspect.h"
 #include "tests/support/image_visitors.h"
@@ -228,7 +229,10 @@ static void check_permission(const struct healing_moves *self, const struct chan
             int64_t waited_ms = (self->current.time_us - self->failed_us[id - 1]) / 1000;
             forbid(self, change, is_in_maintenance(self->before, id),
                    "rebuilds a broker in maintenance");
-            forbid(self, change, waited_ms < healing->delay_ms * (100 - DRIFT_PERCENT) / 100,
+            forbid(self, change,
+                   waited_ms < healing->delay_ms &&
+                       !exempt(EXEMPT_CLOCK_DRIFT,
+                               waited_ms >= healing->delay_ms * (100 - DRIFT_PERCENT) / 100),
                    "started before the delay");
         }
     }
@@ -242,10 +246,11 @@ static int count_moves_of(const struct healing_moves *self, int32_t id)
         const struct partition_history *history = &self->partitions[i];
         const struct image_partition *partition =
             image_partition_of(self->after, &history->topic_id, history->partition);
-        count += healing_owns_reassignment(self->after, &history->topic_id, history->partition) &&
-                 partition->leader >= 0 &&
-                 (partition->leader == id || ids_contain(partition->adding, id)) &&
-                 self->current.time_us - history->started_us < STALLED_US;
+        count +=
+            healing_owns_reassignment(self->after, &history->topic_id, history->partition) &&
+            partition->leader >= 0 &&
+            (partition->leader == id || ids_contain(partition->adding, id)) &&
+            !exempt(EXEMPT_STALLED_MOVE, self->current.time_us - history->started_us >= STALLED_US);
     }
     return count;
 }
@@ -274,8 +279,10 @@ static void check_destinations(const struct healing_moves *self, const struct ch
                    ids_contain(change->after->removing, history->cancelled_source);
     /* A new request, or a new failure of the broker, is a new reason. */
     forbid(self, change,
-           is_same && history->cancelled_us > healing->start_until_us &&
-               history->cancelled_us > self->failed_us[history->cancelled_source - 1],
+           is_same &&
+               !exempt(EXEMPT_NEW_REASON_TO_MOVE,
+                       history->cancelled_us <= healing->start_until_us ||
+                           history->cancelled_us <= self->failed_us[history->cancelled_source - 1]),
            "was repeated after its cancellation");
 }
 
@@ -300,8 +307,9 @@ static void check_rate(struct healing_moves *self, const struct change *change)
     const struct partition_history *history = change->history;
     const struct server *server = &self->run->servers[change->before->adding.ids[0] - 1];
     struct rate_debt *debt = &self->debts[server->id - 1];
-    if (self->run->recovering || history->limited_bytes == 0 ||
-        history->destination_incarnation != server->incarnation) {
+    if (exempt(EXEMPT_UNMEASURED_MOVE,
+               self->run->recovering || history->limited_bytes == 0 ||
+                   history->destination_incarnation != server->incarnation)) {
         return;
     }
     forbid(self, change,
@@ -440,8 +448,9 @@ static bool check_topic(void *ctx, const struct image_topic *topic)
             healing->unfilled_id = id == healing->unfilled_id ? 0 : healing->unfilled_id;
             /* An undeleted replica returns where its files are, and must be drained again. */
             if (stored_table_has_drain(self->before, id) &&
-                !held_topic_exists(self->before, &topic->id) &&
-                (change.before == NULL || !ids_contain(change.before->replicas, id))) {
+                (change.before == NULL || !ids_contain(change.before->replicas, id)) &&
+                !exempt(EXEMPT_UNDELETE_ON_DRAINED_BROKER,
+                        held_topic_exists(self->before, &topic->id))) {
                 report_violation(&self->run->status,
                                  "self-healing: the drained broker %d got a replica of %s-%d", id,
                                  topic->name, p);

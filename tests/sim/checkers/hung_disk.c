@@ -6,6 +6,7 @@
  * - No ISR falls below min.insync.replicas, and replicas on healthy disks stay in theirs.
  * - A slow disk never counts as hung. */
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"
 
 enum { WARM_UP_MS = 8000, HANG_MS = 22000, AFTER_HANG_MS = 4000, SLOW_SYNC_US = 2000000 };
@@ -72,7 +73,8 @@ static const char *check_replica(struct hung_disk_checker *c, struct partition_h
     if (state->leader < 0 || state->isr.count < c->run->config.min_insync) {
         return "fell below min.insync.replicas";
     }
-    if (c->scenario == EVERY_BROKER || c->scenario == SLOW_SYNCS) {
+    if (exempt(EXEMPT_NO_FAILOVER_EXPECTED,
+               c->scenario == EVERY_BROKER || c->scenario == SLOW_SYNCS)) {
         return NULL;
     }
     if (in_isr && history->was_removed) {

@@ -3,6 +3,7 @@
  *
  * A server that has lost a disk, a segment file or unsynced writes is exempt until it has caught
  * up. */
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/support/image_visitors.h"
 
@@ -51,7 +52,7 @@ void isr_record_durable_end(struct isr_checker *s, const struct server *server, 
     s->durable[server->id - 1][tracked] = durable;
 }
 
-static bool is_exempt(struct isr_checker *s, const struct simulation *run, int at)
+static bool has_lost_data(struct isr_checker *s, const struct simulation *run, int at)
 {
     uint64_t failures = sim_disk_failed(run->servers[at].node) + run->servers[at].data_losses;
     if (failures > s->failures[at] || run->wiped == &run->servers[at]) {
@@ -91,7 +92,8 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
              * checkers demand that the server copies them before it leads. */
             s->lost_segment[at][i] =
                 lack && (s->lost_segment[at][i] || faults_has_lost_segment(&run->servers[at], i));
-            if (lack && !s->lost_segment[at][i] && !is_exempt(s, run, at)) {
+            if (lack && !exempt(EXEMPT_ISR_LOST_SEGMENT, s->lost_segment[at][i]) &&
+                !exempt(EXEMPT_ISR_LOST_DATA, has_lost_data(s, run, at))) {
                 report_violation(&run->status,
                                  "server %d is in the ISR of %s, but its durable end offset %lld "
                                  "is below the high watermark %lld",

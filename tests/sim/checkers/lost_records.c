@@ -15,6 +15,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/support/image_visitors.h"
 
@@ -74,8 +75,10 @@ static void check_range(struct loss_checker *self, const struct replica *replica
         if (other == replica && range->state == LOG_DAMAGE_REPAIRING) {
             problem = "does not report the loss";
         } else if (intact < range->next_offset && intact < other->high_watermark &&
-                   log_may_mix_batches(replica->log, intact, log_highest_clean_offset(other->log),
-                                       log_removed_offset(other->log))) {
+                   !exempt(EXEMPT_DIFFERENT_COMPACTION,
+                           !log_may_mix_batches(replica->log, intact,
+                                                log_highest_clean_offset(other->log),
+                                                log_removed_offset(other->log)))) {
             problem = "has an intact copy";
         } else if (log_end(other->log) <= first && self->held_end[i][tracked] > first) {
             problem = "has given up its copy";
@@ -181,7 +184,8 @@ static void check_damage(struct loss_checker *self)
             sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
         self->has_damage &= run->servers[i].ready || server_is_absent(&run->servers[i]);
     }
-    self->has_ended = self->has_damage && self->objection.text[0] == '\0';
+    self->has_ended =
+        self->has_damage && exempt(EXEMPT_IRREPARABLE_DAMAGE, self->objection.text[0] == '\0');
     if (self->has_damage && !self->has_ended &&
         sim_now_us(run->sim) - run->flips_ended_us >= DEADLINE_US) {
         report_violation(&run->status, "avoidable loss: %s", self->objection.text);
@@ -210,6 +214,7 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
             checker_high_watermark(self->run->checker, tracked) > log_assigned_end(replica->log);
     }
     if (lacks_records) {
+        exemption_count(EXEMPT_LATE_REPLICAS);
         sim_note(self->run->sim, "the replicas of %s-%d are too late for their restored leader",
                  replica->topic, replica->key.partition);
         self->has_ended = true;
@@ -268,9 +273,9 @@ static void check_late_replicas(struct loss_checker *self)
         /* A new copy of a compacted log has no epoch for the offsets before its first batch. */
         bool is_compacted = leader != NULL && leader->epoch_start > self->missing_offset &&
                             epoch_of_missing(self, leader) < 0;
-        if (leader != NULL && !is_compacted &&
-            epoch_of_missing(self, leader) != self->missing_epochs[i] &&
-            replica_statistics(replica).conflict_offset < 0) {
+        if (leader != NULL && epoch_of_missing(self, leader) != self->missing_epochs[i] &&
+            replica_statistics(replica).conflict_offset < 0 &&
+            !exempt(EXEMPT_COMPACTED_CONFLICT, is_compacted)) {
             err_set(&self->objection, "server %d reports no conflict", i + 1);
         }
     }
@@ -308,11 +313,13 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
             ? replicas_find(broker->replicas, &topic->id, tracked->partition)
             : NULL;
     if (flip->is_lost && replica != NULL && replica->failure == FAILURE_UNREADABLE) {
+        exemption_count(EXEMPT_UNREADABLE_REPLICA);
         self->held_end[flip->server->id - 1][flip->tracked] = 0; /* All its segments are gone. */
     }
     replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
-    self->has_ended |= replica != NULL && has_lost_start(self->run, replica, start);
+    self->has_ended |=
+        replica != NULL && exempt(EXEMPT_LOST_LOG_START, has_lost_start(self->run, replica, start));
     *start = (struct log_damage){0};
     for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
         const struct log_damage *range = log_damage_at(replica->log, i);

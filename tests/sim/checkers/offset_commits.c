@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/client_history_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 
 enum { REQUEST_MAX_US = 120 * 1000000 };
 
@@ -72,13 +73,18 @@ void history_check_fetched_offset(struct client_history *history, int part, int6
 {
     const struct history_part *p = &history->parts[part];
     int64_t acked = -1;
+    bool is_superseded = false;
     for (size_t i = 0; i < p->commit_count; i++) {
         const struct history_commit *commit = &p->commits[i];
         bool visible = replaced || commit->superseded_us >= sent_us;
-        if (commit->offset == offset && visible) {
+        if (commit->offset == offset && commit->superseded_us >= sent_us) {
             return;
         }
+        is_superseded |= commit->offset == offset;
         acked = visible && commit->acked ? commit->offset : acked;
+    }
+    if (is_superseded && exempt(EXEMPT_STALE_GROUP_COORDINATOR, replaced)) {
+        return;
     }
     report_violation(history->status,
                      "OffsetFetch for %s returned %lld, which is stale or was never committed; "

@@ -2,6 +2,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 
 static void check_vote(struct quorum_memory *memory, const struct server *server,
                        const struct quorum *quorum)
@@ -12,9 +13,10 @@ static void check_vote(struct quorum_memory *memory, const struct server *server
     }
     /* A node that has forgotten its vote gives it up by recording it for itself. */
     bool abstains = quorum->election.voted_id == server->id && quorum->role != QUORUM_CANDIDATE;
-    bool same_vote = quorum->election.voted_id == memory->voted_id || abstains;
+    bool same_vote = quorum->election.voted_id == memory->voted_id;
     if (quorum->election.epoch < memory->vote_epoch ||
-        (quorum->election.epoch == memory->vote_epoch && memory->vote_epoch > 0 && !same_vote)) {
+        (quorum->election.epoch == memory->vote_epoch && memory->vote_epoch > 0 && !same_vote &&
+         !exempt(EXEMPT_ABSTENTION, abstains))) {
         report_violation(&server->simulation->status,
                          "server %d voted for %d in epoch %d, but now is in epoch %d with the vote "
                          "%d and may vote",

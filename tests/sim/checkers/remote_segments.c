@@ -10,6 +10,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/replica_access.h"
@@ -202,7 +203,7 @@ static void check_upload(struct simulation *run, const struct server *server, co
             return;
         }
     }
-    if (tracked < 0) {
+    if (exempt(EXEMPT_UNTRACKED_UPLOAD, tracked < 0)) {
         return;
     }
     const struct replica *replica = server_find_replica(server, topic, slash[1] - '0');
@@ -423,11 +424,14 @@ static void check_coverage(void *ctx, struct replica *replica)
     if (offset >= 0 && log_epoch_at(log, offset) < 0 &&
         (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) &&
         sim_now_us(run->sim) - run->tiering->remote->disturbed_us < EPOCH_RECOVERY_US) {
+        exemption_count(EXEMPT_LOST_LEADER_EPOCHS);
         return; /* The replica has yet to recover its lost leader epochs from the remote metadata.
                  */
     }
     if (offset >= 0 &&
-        !faults_has_lost_segment(visit->server, checker_find_log(run->checker, topic, partition))) {
+        !exempt(EXEMPT_LOST_FIRST_LOCAL_SEGMENT,
+                faults_has_lost_segment(visit->server,
+                                        checker_find_log(run->checker, topic, partition)))) {
         report_violation(&run->status,
                          "data loss: the local log of %s-%d on server %d starts at offset %lld, "
                          "but no finished remote segment holds offset %lld in epoch %d",
@@ -507,6 +511,7 @@ static void check_bad_upload(struct simulation *run, struct known_segment *segme
 {
     const struct replica *replica = replica_of(segment, segment->uploader);
     if (replica == NULL || replica_leader_epoch(replica) != segment->uploader_epoch) {
+        exemption_count(EXEMPT_REPLACED_UPLOADER);
         segment->uploader = NULL; /* It may lose its disk, or skip the records as a follower. */
         return;
     }
@@ -564,8 +569,8 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key)
     if (is_reported) {
         return is_up_to_date(run) ? LOSS_REPORTED : LOSS_UNREPORTED;
     }
-    return first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE) < 0 ? LOSS_NONE
-                                                                                : LOSS_UNREPORTED;
+    bool is_silent = first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE) < 0;
+    return exempt(EXEMPT_SILENT_OBJECT_DAMAGE, is_silent) ? LOSS_NONE : LOSS_UNREPORTED;
 }
 
 void remote_history_check(struct simulation *run)
@@ -576,7 +581,7 @@ void remote_history_check(struct simulation *run)
             history->disturbed_us = sim_now_us(run->sim);
         }
     }
-    if (!is_up_to_date(run)) {
+    if (exempt(EXEMPT_UNSEEN_REMOTE_METADATA, !is_up_to_date(run))) {
         return;
     }
     for (size_t i = 0; i < history->count; i++) {
@@ -590,7 +595,7 @@ void remote_history_check(struct simulation *run)
                              uuid_format(&segment->id, id));
         }
         if (segment->state == REMOTE_COPY_FINISHED && segment->objects != ALL_OBJECTS &&
-            !segment->is_borrowed) {
+            !exempt(EXEMPT_BORROWED_SEGMENT, segment->is_borrowed)) {
             report_violation(&run->status, "data loss: %s lacks its %s object",
                              segment_text(segment).text,
                              suffixes[__builtin_ctz(~segment->objects)]);
@@ -610,8 +615,9 @@ static bool has_expired(const struct simulation *run, const struct known_segment
     int64_t uncounted_bytes = run->broker_count > 1 ? OVERLAPS_MAX_BYTES : 0;
     return (config->retention_ms >= 0 &&
             now_ms - segment->record.max_timestamp_ms > config->retention_ms) ||
-           (config->retention_bytes >= 0 &&
-            later_bytes > config->retention_bytes + uncounted_bytes);
+           (config->retention_bytes >= 0 && later_bytes > config->retention_bytes &&
+            !exempt(EXEMPT_OVERLAPPING_SEGMENTS,
+                    later_bytes <= config->retention_bytes + uncounted_bytes));
 }
 
 /* Returns true if the description of an untiered topic's backup names the segment. */
@@ -638,7 +644,8 @@ static const char *reason_to_delete(struct simulation *run, const struct known_s
     const struct remote_log_segment_metadata_record *record = &segment->record;
     /* For ten minutes, a dead broker counts as one that is paused and may continue its upload. */
     if (segment->state == REMOTE_COPY_STARTED &&
-        server_is_absent(&run->servers[record->broker_id - 1])) {
+        exempt(EXEMPT_UPLOAD_OF_DEAD_BROKER,
+               server_is_absent(&run->servers[record->broker_id - 1]))) {
         return NULL;
     }
     const struct image_topic *topic =
@@ -668,7 +675,9 @@ static const char *reason_to_delete(struct simulation *run, const struct known_s
     /* A delayed record could still finish the copy, so it stays until another one replaces it. */
     bool is_replaced = covered_end(run->tiering->remote, leader, log_local_start(log),
                                    SKIPS_DAMAGED) >= matching_end(segment, log);
-    return segment->state == REMOTE_COPY_STARTED && !is_replaced ? NULL : "has not been cleaned up";
+    return exempt(EXEMPT_UNFINISHED_UPLOAD, segment->state == REMOTE_COPY_STARTED && !is_replaced)
+               ? NULL
+               : "has not been cleaned up";
 }
 
 static void find_leftover(void *ctx, const char *key, struct bytes *content)
@@ -678,9 +687,10 @@ static void find_leftover(void *ctx, const char *key, struct bytes *content)
     const struct known_segment *segment = segment_of_key(visit->run->tiering->remote, key, &object);
     /* Each broker has a key for its check of the store, which its next start uses again. No broker
      * can know of an object that has arrived after its deletion. */
-    if (segment != NULL && !(segment->late_objects & object) &&
-        !disaster_is_source_key(visit->run, key) && segment->state != REMOTE_COPY_STARTED &&
-        (content == NULL || segment->state != REMOTE_COPY_FINISHED)) {
+    if (segment != NULL && !disaster_is_source_key(visit->run, key) &&
+        segment->state != REMOTE_COPY_STARTED &&
+        (content == NULL || segment->state != REMOTE_COPY_FINISHED) &&
+        !exempt(EXEMPT_LATE_OBJECT, (segment->late_objects & object) != 0)) {
         snprintf(visit->why, visit->size, "the %s %s is left over",
                  content == NULL ? "unfinished upload" : "object", key);
     }

@@ -7,6 +7,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
@@ -122,8 +123,9 @@ void tracked_log_verify_segment(struct tracked_log *tracked, const struct server
         bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
         int64_t fields[] = {batch.partition_leader_epoch, batch.producer_id, batch.producer_epoch,
                             batch.base_sequence, batch.attributes & BATCH_CONTROL};
-        uint32_t hash =
-            tracked->tiered ? crc32c(data + at, batch.size) : crc32c(fields, sizeof fields);
+        uint32_t hash = exempt(EXEMPT_COMPACTED_BATCH, !tracked->tiered)
+                            ? crc32c(fields, sizeof fields)
+                            : crc32c(data + at, batch.size);
         while ((int64_t)tracked->count < next) {
             *MEM_PUSH(tracked->batches, tracked->count, tracked->capacity) =
                 (struct committed_batch){0};
@@ -131,6 +133,7 @@ void tracked_log_verify_segment(struct tracked_log *tracked, const struct server
         struct committed_batch *reference = &tracked->batches[batch.base_offset];
         if (is_placeholder && reference->leader_epoch == batch.partition_leader_epoch &&
             reference->next_offset != 0) {
+            exemption_count(EXEMPT_PLACEHOLDER_BATCH);
             continue; /* It has lost the producer's fields, and a repair may have shortened it. */
         }
         hash = is_placeholder ? 0 : hash;

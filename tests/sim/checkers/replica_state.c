@@ -1,4 +1,5 @@
 #include "broker/quorum/quorum_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state.h"
 
 #include <stdio.h>
@@ -140,7 +141,8 @@ static bool has_replicas(const struct server *server)
 
 static int64_t stored_end(const struct checker *checker, const struct log *log)
 {
-    return checker->u->is_unsynced ? log_end(log) : log_durable_end(log);
+    return exempt(EXEMPT_UNSYNCED_RECORDS, checker->u->is_unsynced) ? log_end(log)
+                                                                    : log_durable_end(log);
 }
 
 static void note_durable(void *ctx, struct replica *replica)
@@ -181,7 +183,8 @@ static void check_quorum(struct checker *checker, struct server *server)
     /* Check that each quorum epoch has one leader, counting only elections that are saved on disk.
      * A sole voter that crashes before saving its election may harmlessly win the same epoch
      * again. */
-    if (quorum_role(quorum) == QUORUM_LEADER && quorum_leadership_is_durable(quorum) &&
+    if (quorum_role(quorum) == QUORUM_LEADER &&
+        !exempt(EXEMPT_UNSAVED_ELECTION, !quorum_leadership_is_durable(quorum)) &&
         cursor->epoch != quorum_epoch(quorum)) {
         cursor->epoch = quorum_epoch(quorum);
         if (tracked_log_record_leader(tracked, server, cursor->epoch)) {
@@ -238,10 +241,9 @@ static int64_t retained_high_watermark(const struct replica *replica)
     const struct log *log = replica_log(replica);
     int64_t high = replica_high_watermark(replica);
     const struct log_damage *tail = log_damage_from(log, log_assigned_end(log) - 1);
-    return tail != NULL && tail->first_offset < high &&
-                   replica_check(replica, -1, true) != KAFKA_NONE
-               ? tail->first_offset
-               : high;
+    bool may_truncate =
+        tail != NULL && tail->first_offset < high && replica_check(replica, -1, true) != KAFKA_NONE;
+    return exempt(EXEMPT_DAMAGED_TAIL, may_truncate) ? tail->first_offset : high;
 }
 
 static void check_replica(void *ctx, struct replica *replica)
@@ -275,7 +277,8 @@ static void check_replica(void *ctx, struct replica *replica)
     isr_record_durable_end(&checker->isr, visit->server, at,
                            stored_end(checker, replica_log(replica)));
     cursor->epoch = epoch;
-    if (restores_is_pending(checker_committed_image(checker), replica_topic_id(replica))) {
+    if (exempt(EXEMPT_PENDING_RESTORE,
+               restores_is_pending(checker_committed_image(checker), replica_topic_id(replica)))) {
         return; /* Nothing is committed until the topic opens to clients. */
     }
     /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
@@ -287,14 +290,18 @@ static void check_replica(void *ctx, struct replica *replica)
      * copies. */
     bool may_restart = high < log_local_start(log) && !replica->leading &&
                        faults_has_lost_segment(visit->server, at);
-    cursor->high = high > first && !may_restart ? retained_high_watermark(replica) : 0;
+    bool may_fall = high <= first || may_restart;
+    if (may_fall && high > 0) {
+        exemption_count(EXEMPT_RESTARTING_LOG);
+    }
+    cursor->high = may_fall ? 0 : retained_high_watermark(replica);
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
         compaction_note_replica(tracked, visit->server, replica_log(replica));
     }
-    if (faults_is_corrupted(checker->u, visit->server, at) ||
-        log_damage_count(replica_log(replica)) > 0) {
+    if (exempt(EXEMPT_DAMAGED_REPLICA, faults_is_corrupted(checker->u, visit->server, at) ||
+                                           log_damage_count(replica_log(replica)) > 0)) {
         return; /* The files are compared once they have been repaired. */
     }
     if (tracked->compacted) {
@@ -306,7 +313,7 @@ static void check_replica(void *ctx, struct replica *replica)
         tracked->start = start > tracked->start ? start : tracked->start;
         start = log_local_start(replica_log(replica));
         start = tracked->start > start ? tracked->start : start;
-        cursor->next = start > cursor->next ? start : cursor->next;
+        cursor->next = exempt(EXEMPT_BELOW_LOG_START, start > cursor->next) ? start : cursor->next;
     }
     if (cursor->next < high) {
         tracked_log_verify(tracked, cursor, visit->server,
@@ -342,7 +349,8 @@ static void check_compaction(void *ctx, struct replica *replica)
     struct checker *checker = visit->checker;
     int at = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
     if (at >= 0 && checker->logs[at].compacted && replica_log(replica) != NULL &&
-        !log_failed(replica_log(replica)) && !faults_is_corrupted(checker->u, visit->server, at)) {
+        !log_failed(replica_log(replica)) &&
+        !exempt(EXEMPT_DAMAGED_REPLICA, faults_is_corrupted(checker->u, visit->server, at))) {
         compaction_check_replica(&checker->logs[at], visit->server, replica);
     }
 }
@@ -447,7 +455,7 @@ bool checker_converged(struct checker *checker, char *why, size_t size)
     char ignored[200];
     bool converged = true;
     for (int i = 0; i < checker->u->server_count && converged; i++) {
-        converged = server_is_absent(&checker->u->servers[i]) ||
+        converged = exempt(EXEMPT_ABSENT_SERVER, server_is_absent(&checker->u->servers[i])) ||
                     server_converged(checker, &checker->u->servers[i], why != NULL ? why : ignored,
                                      why != NULL ? size : sizeof ignored);
     }

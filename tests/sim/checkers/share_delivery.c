@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 
 enum {
     /* A broker's clock can be 10 % fast, and its timers have a resolution of 1 ms. */
@@ -82,7 +83,8 @@ static void take_lock(struct share_history *history, const struct share_exchange
                       int64_t offset, int delivery_count)
 {
     struct observed_lock *lock = &record_at(history, exchange->part, offset)->lock;
-    if (exchange->min_leader_epoch != exchange->max_leader_epoch) {
+    if (exempt(EXEMPT_LOCK_OF_UNKNOWN_LEADER,
+               exchange->min_leader_epoch != exchange->max_leader_epoch)) {
         /* The lock is not checked, but an acknowledgement by this member will end it. */
         lock->session = lock->session != exchange->session ? lock->session : NULL;
         return;
@@ -116,7 +118,7 @@ void share_history_delivered(struct share_history *history, const struct share_e
                          history->delivery_limit);
     }
     if (delivery_count <= record->confirmed_count && exchange->sent_us >= record->confirmed_us &&
-        exchange->min_leader_epoch >= record->confirmed_epoch) {
+        !exempt(EXEMPT_STALE_SHARE_LEADER, exchange->min_leader_epoch < record->confirmed_epoch)) {
         report_violation(history->status,
                          "share group: offset %lld of partition %d was delivered with count %d in "
                          "leader epoch %d, after its %s was confirmed at %lld us by epoch %d",
@@ -174,12 +176,18 @@ void share_history_session_is_open(struct share_history *history,
 
 void share_history_session_ended(struct share_session_history *session)
 {
+    if (session->conflict_us != 0) {
+        exemption_count(EXEMPT_ENDED_SHARE_SESSION);
+    }
     *session = (struct share_session_history){.generation = session->generation + 1};
 }
 
 bool share_history_may_be_done(struct share_history *history, int part, int64_t offset)
 {
     const struct observed_record *record = record_at(history, part, offset);
-    return record->may_be_done || record->highest_count + history->parts[part].unanswered_fetches >=
-                                      history->delivery_limit;
+    int remaining = history->delivery_limit - record->highest_count;
+    int unanswered = history->parts[part].unanswered_fetches;
+    ASSERT(unanswered >= 0);
+    return record->may_be_done || remaining <= 0 ||
+           exempt(EXEMPT_UNANSWERED_SHARE_FETCH, unanswered >= remaining);
 }

@@ -7,6 +7,7 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 
 static uint64_t mix(uint64_t hash, int64_t value)
 {
@@ -92,7 +93,7 @@ void statistics_check(struct statistics_checker *checker, const struct server *s
     const struct broker *broker = server->broker;
     /* A deferred callback may still have to mark an object. */
     if (broker == NULL || broker->phase != BROKER_RUNNING || !server->is_broker ||
-        !list_empty(&broker->env->posts)) {
+        exempt(EXEMPT_DEFERRED_STATISTICS, !list_empty(&broker->env->posts))) {
         return;
     }
     if (checker->incarnation != server->incarnation) {

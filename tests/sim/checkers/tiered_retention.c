@@ -4,6 +4,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 /* A leader may append this many records between two checks. */
@@ -111,6 +112,7 @@ static void check_partition(struct simulation *run, int32_t partition, bool may_
         }
     }
     if (may_be_disabled && known->max_end_offset > known->released_offset) {
+        exemption_count(EXEMPT_DISABLED_TIERING);
         known->released_offset = known->max_end_offset;
     }
     int64_t first = retention_history_first_offset(run, EXPIRING_TOPIC, partition);

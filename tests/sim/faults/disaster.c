@@ -1,4 +1,5 @@
 /* Passes the bucket from a destroyed cluster to the next one, and plans the restores. */
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 #include <stdio.h>
@@ -105,10 +106,11 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
      */
     bool is_probe = strstr(key, BACKUP_FOLDER) == NULL && strstr(key, "/0000000000") == NULL;
     bool is_marker = strcmp(key + prefix_size, BACKUP_OWNER_KEY) == 0;
-    if (!is_probe && !is_marker && disaster_is_source_key(run, key)) {
+    if (disaster_is_source_key(run, key) && !exempt(EXEMPT_SHARED_KEY, is_probe || is_marker)) {
         report_violation(&run->status, "a broker has %s the source's object %s", verb, key);
     }
-    if (run->disaster->must_not_write && !is_late && !is_probe) {
+    if (run->disaster->must_not_write && !exempt(EXEMPT_LATE_OBJECT, is_late) &&
+        !exempt(EXEMPT_SHARED_KEY, is_probe)) {
         report_violation(&run->status, "a broker has %s %s after another cluster's claim", verb,
                          key);
     }

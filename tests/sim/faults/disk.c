@@ -7,6 +7,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"
 
 enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 };
@@ -158,9 +159,12 @@ void faults_disk_on_start(struct server *server)
 bool faults_disk_explains_exit(const struct server *server)
 {
     const struct disk_faults *disk = &server->disk;
-    return sim_disk_failed(server->node) > disk->failed_at_start ||
-           (server->stopping && broker_has_abandoned_jobs(server->broker)) ||
-           (disk->was_full && (server->stopping || !server->ready));
+    return exempt(EXEMPT_EXIT_AFTER_IO_ERROR,
+                  sim_disk_failed(server->node) > disk->failed_at_start) ||
+           exempt(EXEMPT_EXIT_WITH_HUNG_JOBS,
+                  server->stopping && broker_has_abandoned_jobs(server->broker)) ||
+           exempt(EXEMPT_EXIT_WITH_FULL_DISK,
+                  disk->was_full && (server->stopping || !server->ready));
 }
 
 static bool has_failed_directory(const struct server *server)

@@ -12,6 +12,7 @@
 #include "broker/quorum/snapshot.h"
 #include "broker/server/server_internal.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/quorum_memory.h"
 
 #define LOG_DIR SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0"
@@ -309,6 +310,7 @@ void metadata_damage_on_wipe(const struct server *server)
     if (damage == NULL) {
         return;
     }
+    exemption_count(EXEMPT_WIPED_QUORUM_STATE);
     damage->memory[server->id - 1] = (struct quorum_memory){0};
     for (int i = damage->count - 1; i >= 0; i--) {
         if (damage->flips[i].server == server) {

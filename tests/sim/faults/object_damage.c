@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { POLL_US = 500000, UPLOAD_PERCENT = 5, EPOCH_POSITION = 12, EPOCH_BYTES = 4 };
@@ -22,6 +23,7 @@ static void restore_reported_objects(void *ctx)
             sim_store_put(run->sim, object->key, object->original.data, object->original.size);
             (void)remote_history_set_state(run, object->key, OBJECT_INTACT, NULL);
             object->is_restored = true;
+            exemption_count(EXEMPT_REPORTED_OBJECT_LOSS);
             run->stats->tiering.restored_objects++;
         }
     }

@@ -2,6 +2,7 @@
 
 #include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/replica_access.h"
 
@@ -183,6 +184,7 @@ void faults_store_on_change(struct simulation *run, const struct server *server)
 
 bool faults_store_explains(const struct simulation *run, int16_t error)
 {
-    return run->tiering != NULL && run->tiering->store.has_begun &&
-           error == KAFKA_UNKNOWN_SERVER_ERROR;
+    return exempt(EXEMPT_OBJECT_STORE_ERROR, run->tiering != NULL &&
+                                                 run->tiering->store.has_begun &&
+                                                 error == KAFKA_UNKNOWN_SERVER_ERROR);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, TEMPORARY_MAX = 24, THINK_MS = 600 };
@@ -75,13 +76,15 @@ static void on_created(struct call *call, const struct client_result *result)
     /* TOPIC_ALREADY_EXISTS counts as success if the request may have been sent twice, either by
      * this client or by the broker that forwards it to the controller. */
     bool known = error == KAFKA_TOPIC_ALREADY_EXISTS &&
-                 (topic->unanswered_create_starts > 0 || run->server_count > 1);
+                 exempt(EXEMPT_REPEATED_CREATE,
+                        topic->unanswered_create_starts > 0 || run->server_count > 1);
     if (error == KAFKA_NONE || known) {
         enter(a, topic, TOPIC_PRESENT);
         run->stats->topics++;
     } else if (error == KAFKA_REQUEST_TIMED_OUT) {
         topic->unanswered_create_starts = run->starts;
-    } else if (!kafka_error_retriable(error) && error != KAFKA_INVALID_REPLICATION_FACTOR) {
+    } else if (!kafka_error_retriable(error) &&
+               !exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_INVALID_REPLICATION_FACTOR)) {
         report_violation(&run->status, "CreateTopics for %s failed with %s", topic->name,
                          kafka_error_name(error));
     }
@@ -142,7 +145,8 @@ static void on_deleted(struct call *call, const struct client_result *result)
     }
     int16_t error = response->responses.items[0].error_code;
     if (error == KAFKA_NONE || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-        if (error != KAFKA_NONE && !topic->delete_repeated && run->server_count == 1) {
+        if (error != KAFKA_NONE &&
+            !exempt(EXEMPT_REPEATED_DELETE, topic->delete_repeated || run->server_count > 1)) {
             report_violation(&run->status,
                              "topic %s was created, but the first DeleteTopics returned %s",
                              topic->name, kafka_error_name(error));
@@ -196,7 +200,7 @@ static bool check_present(struct admin *a, struct managed_topic *managed,
                           const struct metadata_response_topic *topic)
 {
     struct run_status *status = &a->actor.simulation->status;
-    if (topic == NULL && a->actor.simulation->server_count > 1) {
+    if (topic == NULL && exempt(EXEMPT_STALE_TOPIC_LIST, a->actor.simulation->server_count > 1)) {
         return false;
     }
     if (topic == NULL || topic->error_code != KAFKA_NONE) {
@@ -221,10 +225,13 @@ static bool check_present(struct admin *a, struct managed_topic *managed,
 static bool check_deleted(struct admin *a, const struct managed_topic *managed, bool listed)
 {
     struct simulation *run = a->actor.simulation;
-    if (!listed || (run->server_count > 1 && managed->unanswered_create_starts > 0)) {
+    if (!listed || exempt(EXEMPT_DELAYED_CREATE,
+                          run->server_count > 1 && managed->unanswered_create_starts > 0)) {
         return true;
     }
-    if (run->server_count == 1 && managed->unanswered_create_starts < managed->delete_starts) {
+    if (!exempt(EXEMPT_STALE_TOPIC_LIST, run->server_count > 1) &&
+        !exempt(EXEMPT_DELAYED_CREATE,
+                managed->unanswered_create_starts >= managed->delete_starts)) {
         report_violation(&run->status, "deleted topic %s has reappeared", managed->name);
     }
     return run->server_count == 1;

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "broker/log/format/format.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/object_store.h"
 
@@ -181,7 +182,7 @@ static void process_part(struct consumer *consumer, int part,
         /* OFFSET_OUT_OF_RANGE from a follower is not a violation, because the follower may lag
          * behind the replica that the consumer read from before. */
         bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
-        if (!kafka_error_retriable(result->error_code) && !behind &&
+        if (!kafka_error_retriable(result->error_code) && !exempt(EXEMPT_LAGGING_REPLICA, behind) &&
             !faults_store_explains(run, result->error_code)) {
             report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
                              history_part_name(run->history, part),
@@ -206,7 +207,8 @@ static void process_part(struct consumer *consumer, int part,
     } else if (consumer->max_version >= EPOCHS_SINCE) {
         check_watermarks(consumer, part, result);
     }
-    if (run->server_count == 1 && result->high_watermark < consumer->high[part]) {
+    if (result->high_watermark < consumer->high[part] &&
+        !exempt(EXEMPT_STALE_HIGH_WATERMARK, run->server_count > 1)) {
         report_violation(
             &run->status,
             "%s reported high watermark %lld, but offsets up to %lld were acknowledged or consumed",
@@ -371,7 +373,8 @@ static void check_offset(struct consumer *consumer,
     char topic[LOG_NAME_MAX];
     int32_t partition = 0;
     if (partition_name_parse(name, topic, sizeof topic, &partition) &&
-        lost_records_are_listed(consumer->actor.simulation, topic, partition)) {
+        exempt(EXEMPT_TIMESTAMP_IN_LOST_RECORDS,
+               lost_records_are_listed(consumer->actor.simulation, topic, partition))) {
         return; /* Only intact records match a timestamp. */
     }
     bool early = found->offset < 0 || found->timestamp < consumer->lookup_timestamp;
@@ -384,8 +387,8 @@ static void check_offset(struct consumer *consumer,
                          (long long)seen->time_ms);
     }
     /* As in Kafka, the search for the largest timestamp covers only the local segments. */
-    if (consumer->lookup_timestamp == LARGEST_TIME && run->tiering == NULL &&
-        found->timestamp < seen->time_ms) {
+    if (consumer->lookup_timestamp == LARGEST_TIME && found->timestamp < seen->time_ms &&
+        !exempt(EXEMPT_REMOTE_MAX_TIMESTAMP, run->tiering != NULL)) {
         report_violation(
             status_of(consumer),
             "ListOffsets for %s returned max timestamp %lld, but timestamp %lld was consumed", name,

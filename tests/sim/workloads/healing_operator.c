@@ -9,6 +9,7 @@
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/image_visitors.h"
 
@@ -65,9 +66,10 @@ static void on_altered(struct call *call, const struct client_result *result)
         return;
     }
     /* UNSUPPORTED_VERSION lasts until every voter has registered. */
-    bool is_documented =
-        error == KAFKA_INVALID_REQUEST || error == KAFKA_INVALID_REPLICATION_FACTOR ||
-        error == KAFKA_BROKER_ID_NOT_REGISTERED || error == KAFKA_UNSUPPORTED_VERSION;
+    bool is_documented = error == KAFKA_INVALID_REQUEST ||
+                         error == KAFKA_INVALID_REPLICATION_FACTOR ||
+                         error == KAFKA_BROKER_ID_NOT_REGISTERED ||
+                         exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_UNSUPPORTED_VERSION);
     if (!is_documented || response->error_message.size <= 0) {
         report_violation(&run->status, "AlterSelfHealing failed with %s and a message of %d bytes",
                          kafka_error_name(error), response->error_message.size);

@@ -5,6 +5,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/support/image_visitors.h"
@@ -67,6 +68,7 @@ static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
         has_candidate(checker_committed_image(run->checker), partition)) {
         return true;
     }
+    exemption_count(EXEMPT_OPERATOR_ELECTION);
     sim_note(run->sim, "the operator elects a leader of %s-%d", topic->name, partition->partition);
     struct call *call = call_new(self->actor.client, WIRE_ELECT_LEADERS, 2, on_elected, self);
     struct elect_leaders_request *body = call->body;

@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/link_faults.h"
 
@@ -138,11 +139,13 @@ static void handle_result(struct producer *p, struct sent_part *part, int32_t br
         acked(p, part, error == KAFKA_NONE ? result->base_offset : -1);
         return;
     }
-    bool behind =
-        error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-        (!oldest ||
-         lost_records_are_listed(p->actor.simulation, queue->topic->name, queue->partition) ||
-         is_stale_leader(p->actor.simulation, queue, broker_id));
+    bool behind = error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+                  (!oldest ||
+                   exempt(EXEMPT_SEQUENCE_AFTER_LOSS,
+                          lost_records_are_listed(p->actor.simulation, queue->topic->name,
+                                                  queue->partition)) ||
+                   exempt(EXEMPT_SEQUENCE_AT_STALE_LEADER,
+                          is_stale_leader(p->actor.simulation, queue, broker_id)));
     if (!behind && !kafka_error_retriable(error)) {
         report_violation(
             &p->actor.simulation->status,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 40, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 22 };
@@ -136,7 +137,7 @@ static void on_fetched(struct call *call, const struct client_result *result)
         /* A follower or a former leader may not have the offset yet. */
         bool lags = in->error_code == KAFKA_OFFSET_OUT_OF_RANGE && run->broker_count > 1;
         sim_client_refresh_metadata(self->actor.client);
-        if (!kafka_error_retriable(in->error_code) && !lags &&
+        if (!kafka_error_retriable(in->error_code) && !exempt(EXEMPT_LAGGING_REPLICA, lags) &&
             !faults_store_explains(run, in->error_code)) {
             fail_at(self, self->position,
                     arena_printf(&call->arena, "returns %s", kafka_error_name(in->error_code)));

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "broker/metadata/image.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 300, TIMEOUT_MS = 4000, REPEAT_PERCENT = 15 };
@@ -27,7 +28,8 @@ static void check_error(struct restore_operator *self, int16_t error, struct wir
      * is unknown. */
     if (error == KAFKA_CORRUPT_MESSAGE ||
         (error != KAFKA_NONE && !kafka_error_retriable(error) &&
-         error != KAFKA_INVALID_REPLICATION_FACTOR && error != KAFKA_UNSUPPORTED_VERSION)) {
+         !exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_INVALID_REPLICATION_FACTOR ||
+                                                  error == KAFKA_UNSUPPORTED_VERSION))) {
         report_violation(&self->actor.simulation->status, "a request for %s failed with %s",
                          self->plan->topic->name, self->status.text);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 1000, SETUP_THINK_MS = 100, SEGMENT_MAX_MS = 3000 };
@@ -158,7 +159,8 @@ static void on_response(struct call *call, const struct client_result *result)
     }
     /* Brokers that have not registered yet make the replication factor too high. */
     if (error != KAFKA_NONE && !kafka_error_retriable(error) &&
-        error != KAFKA_TOPIC_ALREADY_EXISTS && error != KAFKA_INVALID_REPLICATION_FACTOR) {
+        !exempt(EXEMPT_REPEATED_CREATE, error == KAFKA_TOPIC_ALREADY_EXISTS) &&
+        !exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_INVALID_REPLICATION_FACTOR)) {
         report_violation(&admin->actor.simulation->status, "%s: API %d failed with %s",
                          admin->actor.name, call->request.api_key, kafka_error_name(error));
     }

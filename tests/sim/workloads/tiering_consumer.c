@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 200, REREAD_THINK_MS = 5, WAIT_MS = 300 };
@@ -90,8 +91,10 @@ static void check_error(struct tiering_consumer *consumer, int16_t error)
         !expires || consumer->offset < retention_history_first_offset(run, topic_of(consumer),
                                                                       partition_of(consumer));
     bool is_expected = kafka_error_retriable(error) || faults_store_explains(run, error) ||
-                       (error == KAFKA_UNKNOWN_SERVER_ERROR && may_be_deleted) ||
-                       (error == KAFKA_OFFSET_OUT_OF_RANGE && (may_be_deleted || log == NULL));
+                       (error == KAFKA_UNKNOWN_SERVER_ERROR &&
+                        exempt(EXEMPT_READ_OF_DELETED_OBJECT, may_be_deleted)) ||
+                       (error == KAFKA_OFFSET_OUT_OF_RANGE &&
+                        (may_be_deleted || exempt(EXEMPT_LAGGING_REPLICA, log == NULL)));
     if (!is_expected) {
         fail(consumer, "failed with ", kafka_error_name(error));
     }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 150, REREAD_THINK_MS = 50, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 20 };
@@ -127,7 +128,8 @@ static void read_batches(struct txn_consumer *c, int part,
             return;
         }
         bool is_last = batch_next_offset(&batch) >= in->last_stable_offset && batch.size == size;
-        if (batch.records_count == 0 && batch.producer_id < 0 && !is_last) {
+        if (batch.records_count == 0 && batch.producer_id < 0 &&
+            !exempt(EXEMPT_LAST_PLACEHOLDER, is_last)) {
             report_violation(&c->actor.simulation->status,
                              "%s received the placeholder batch at offset %lld", c->actor.name,
                              (long long)batch.base_offset);

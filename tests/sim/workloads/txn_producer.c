@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/transactions.h"
 
@@ -181,8 +182,10 @@ static void on_rejected(struct txn_producer *p, int16_t error)
     for (int i = 0; error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && i < TXN_PARTS; i++) {
         reports_loss |= lost_records_are_listed(run, txn_parts[i].topic, txn_parts[i].partition);
     }
-    if (error != KAFKA_PRODUCER_FENCED && error != KAFKA_INVALID_PRODUCER_EPOCH && !reports_loss &&
-        error != KAFKA_INVALID_TXN_STATE && error != KAFKA_TRANSACTION_ABORTABLE && !may_be_stale) {
+    if (error != KAFKA_PRODUCER_FENCED && error != KAFKA_INVALID_PRODUCER_EPOCH &&
+        !exempt(EXEMPT_SEQUENCE_AFTER_LOSS, reports_loss) && error != KAFKA_INVALID_TXN_STATE &&
+        error != KAFKA_TRANSACTION_ABORTABLE &&
+        !exempt(EXEMPT_STALE_TXN_COORDINATOR, may_be_stale)) {
         report_violation(&run->status, "%s: transaction %d failed with %s", p->actor.name, p->txn,
                          kafka_error_name(error));
     }

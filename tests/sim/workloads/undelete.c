@@ -19,6 +19,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/elections.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 #include "tests/support/image_visitors.h"
@@ -110,8 +111,9 @@ static bool may_have_lost(const struct undelete_workload *w, const struct uuid *
                           int32_t epoch)
 {
     const struct simulation *run = w->actor.simulation;
-    return image_partition_of(image_of(w), id, index)->clean_since_epoch > epoch ||
-           (run->is_unsynced && election_checker_reported_after(run, id, index, epoch));
+    return exempt(EXEMPT_UNDELETE_UNCLEAN_ELECTION,
+                  image_partition_of(image_of(w), id, index)->clean_since_epoch > epoch ||
+                      (run->is_unsynced && election_checker_reported_after(run, id, index, epoch)));
 }
 
 static struct call *begin(struct undelete_workload *w, struct generation *g, int16_t key,
@@ -453,7 +455,7 @@ static void verify_record(struct undelete_workload *w, struct generation *g)
 static void note_loss(struct undelete_workload *w, const struct generation *g, int32_t index,
                       const char *how)
 {
-    if (g->ends[index] > 0 && !w->had_disk_fault) {
+    if (g->ends[index] > 0 && !exempt(EXEMPT_UNDELETE_DISK_FAULT, w->had_disk_fault)) {
         report_violation(&w->actor.simulation->status,
                          "undelete: %s-%d %s, but no disk has had a fault", name, index, how);
     }

@@ -12,6 +12,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/messages.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/simulation.h"
 
@@ -64,8 +65,8 @@ static bool has_durably(const struct voters *v, const struct quorum_voter *voter
     if (uuid_equal(&voter->directory_id, &v->directories[at])) {
         return v->durable[at] >= high_watermark;
     }
-    return uuid_equal(&voter->directory_id, &v->lost_directories[at]) &&
-           v->lost_durable[at] >= high_watermark;
+    return exempt(EXEMPT_WIPED_VOTER, uuid_equal(&voter->directory_id, &v->lost_directories[at]) &&
+                                          v->lost_durable[at] >= high_watermark);
 }
 
 static void check_high_watermark(struct simulation *run, struct quorum *quorum, int at)

@@ -1,0 +1,215 @@
+/* The exemptions: cases in which a checker or workload accepts what it would otherwise report. Each
+ * could hide a bug, so the simulator counts its uses.
+ *
+ * A row has a name, an effect and a reason. EXCUSED counts violations that were found and accepted.
+ * SKIPPED counts checks that were left out or weakened, whether or not they would have failed. A
+ * periodic check counts each time that it runs.
+ *
+ * What an invariant itself allows, such as a retriable error or a time limit, is no exemption. */
+#pragma once
+
+#include <stdbool.h>
+
+#define EXEMPTION_TABLE(X)                                                                         \
+    /* Records, offsets and groups */                                                              \
+    X(ACKS_ONE_OFFSET, SKIPPED,                                                                    \
+      "A change of leader may give the offset of an acks=1 record to another record.")             \
+    X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
+    X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
+      "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
+    X(STALE_GROUP_COORDINATOR, EXCUSED,                                                            \
+      "A replaced coordinator returns superseded offsets until it learns of its successor.")       \
+    X(EXPIRED_OWNER, EXCUSED,                                                                      \
+      "A consumer without a recent heartbeat may not know that it has lost its partitions.")       \
+    X(LOCK_OF_UNKNOWN_LEADER, SKIPPED,                                                             \
+      "A share lock ends with its leader epoch, which changed during the request.")                \
+    X(STALE_SHARE_LEADER, EXCUSED,                                                                 \
+      "A replaced leader delivers acknowledged records until it learns of its successor.")         \
+    X(ENDED_SHARE_SESSION, EXCUSED,                                                                \
+      "A locked record was delivered again, but the session with the lock may have ended first.")  \
+    X(UNANSWERED_SHARE_FETCH, EXCUSED,                                                             \
+      "Each ShareFetch without a response may have counted towards the delivery limit.")           \
+    /* Responses to clients */                                                                     \
+    X(REPEATED_CREATE, EXCUSED,                                                                    \
+      "The client or a forwarding broker may have sent CreateTopics twice.")                       \
+    X(REPEATED_DELETE, EXCUSED,                                                                    \
+      "The client or a forwarding broker may have sent DeleteTopics twice.")                       \
+    X(STALE_TOPIC_LIST, EXCUSED,                                                                   \
+      "A broker may not have learned yet that a topic was created or deleted.")                    \
+    X(DELAYED_CREATE, EXCUSED,                                                                     \
+      "An unanswered CreateTopics may arrive after the deletion of its topic.")                    \
+    X(UNREGISTERED_BROKERS, EXCUSED,                                                               \
+      "Until all brokers register, a replication factor is too high and their release unknown.")   \
+    X(LAGGING_REPLICA, EXCUSED,                                                                    \
+      "A follower or former leader returns OFFSET_OUT_OF_RANGE for an offset that it lacks.")      \
+    X(STALE_HIGH_WATERMARK, EXCUSED,                                                               \
+      "A follower, a former leader or a new leader may report an old high watermark.")             \
+    X(TIMESTAMP_IN_LOST_RECORDS, SKIPPED,                                                          \
+      "ListOffsets cannot find the timestamps of records that are listed as lost.")                \
+    X(REMOTE_MAX_TIMESTAMP, EXCUSED,                                                               \
+      "As in Kafka, the search for the largest timestamp covers only the local segments.")         \
+    X(SEQUENCE_AFTER_LOSS, EXCUSED,                                                                \
+      "Records that are listed as lost leave a gap in the sequence numbers of their producer.")    \
+    X(SEQUENCE_AT_STALE_LEADER, EXCUSED,                                                           \
+      "A replaced leader lacks the batches that its successor has accepted.")                      \
+    X(STALE_TXN_COORDINATOR, EXCUSED,                                                              \
+      "A replaced coordinator does not know the producer IDs that its successor has assigned.")    \
+    X(LAST_PLACEHOLDER, EXCUSED,                                                                   \
+      "A consumer needs a placeholder batch to reach the last stable offset if no batch follows.") \
+    X(OBJECT_STORE_ERROR, EXCUSED,                                                                 \
+      "Once faults of the object store have begun, a read may fail with UNKNOWN_SERVER_ERROR.")    \
+    X(READ_OF_DELETED_OBJECT, EXCUSED,                                                             \
+      "A leader refers to an object until it reads that another broker has deleted it.")           \
+    /* Replication and compaction */                                                               \
+    X(ISR_LOST_SEGMENT, EXCUSED,                                                                   \
+      "An ISR member whose segment was cut or removed lacks records until it has caught up.")      \
+    X(ISR_LOST_DATA, EXCUSED,                                                                      \
+      "An ISR member lacks records after a disk fault, lost unsynced writes or an unclean "        \
+      "election.")                                                                                 \
+    X(UNSYNCED_RECORDS, SKIPPED,                                                                   \
+      "With flush.messages above 1, a record counts as stored before its fsync.")                  \
+    X(DAMAGED_TAIL, SKIPPED,                                                                       \
+      "The high watermark of a follower may fall when it truncates damage to fetch it again.")     \
+    X(RESTARTING_LOG, SKIPPED,                                                                     \
+      "The high watermark of a replica without committed local records may fall.")                 \
+    X(PENDING_RESTORE, SKIPPED,                                                                    \
+      "A topic that is being restored has no committed records until it opens to clients.")        \
+    X(DAMAGED_REPLICA, SKIPPED,                                                                    \
+      "The files of a damaged replica are checked once they have been repaired.")                  \
+    X(BELOW_LOG_START, SKIPPED,                                                                    \
+      "As in Kafka, a follower cannot find out where it diverged below the start of its leader.")  \
+    X(ABSENT_SERVER, SKIPPED, "A server that never returns cannot catch up.")                      \
+    X(UNSAVED_ELECTION, SKIPPED,                                                                   \
+      "A sole voter that crashes before it saves its election may win the same epoch again.")      \
+    X(PLACEHOLDER_BATCH, SKIPPED,                                                                  \
+      "A placeholder has lost the fields of its producer, and a repair may have shortened it.")    \
+    X(COMPACTED_BATCH, SKIPPED,                                                                    \
+      "Replicas are compacted or pruned independently, so only batch headers are compared.")       \
+    X(SEGMENT_SWAP, SKIPPED,                                                                       \
+      "The files of a log are inconsistent while the cleaner swaps segments.")                     \
+    X(COMPACTION_PAST_REPLICA, EXCUSED,                                                            \
+      "The cleaner waits neither for a new replica nor beyond log.cleaner.replica.timeout.ms.")    \
+    X(DEFERRED_STATISTICS, SKIPPED,                                                                \
+      "A deferred callback may still have to mark a replica or group as changed.")                 \
+    /* Servers and the quorum */                                                                   \
+    X(EXIT_AFTER_IO_ERROR, EXCUSED, "A server may exit after an I/O error.")                       \
+    X(EXIT_WITH_HUNG_JOBS, EXCUSED, "A shutdown fails if it has to abandon jobs that hang.")       \
+    X(EXIT_WITH_FULL_DISK, EXCUSED, "A start or a shutdown may fail on a full disk.")              \
+    X(ABSTENTION, EXCUSED,                                                                         \
+      "A node that has forgotten its vote gives it up by recording it for itself.")                \
+    X(WIPED_QUORUM_STATE, SKIPPED,                                                                 \
+      "A node whose disk was replaced has forgotten its votes and committed metadata.")            \
+    X(WIPED_VOTER, SKIPPED,                                                                        \
+      "A leader counts the records that a voter had synced before it lost its disk.")              \
+    X(STALLED_LEASE, SKIPPED, "A stalled broker cannot notice the end of its lease.")              \
+    X(CLOCK_DRIFT, EXCUSED,                                                                        \
+      "A node measures a lease, a delay or an exposure with a clock that drifts.")                 \
+    X(CONCURRENT_ISR_CHANGE, SKIPPED,                                                              \
+      "A fencing or a waiting request may shrink an ISR in the event that replaces a broker.")     \
+    X(NO_FAILOVER_EXPECTED, SKIPPED,                                                               \
+      "No replica has to leave the ISR if all disks hang, or if a disk is only slow.")             \
+    /* Unavoidable losses */                                                                       \
+    X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
+      "A reported unclean election after a loss of data may lose records. The other checks end.")  \
+    X(UNCONSULTED_REPLICA, EXCUSED,                                                                \
+      "A leader cannot recover records from a replica that did not answer.")                       \
+    X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
+      "A leader cannot recover while the replica that it copies has irreparable damage.")          \
+    X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
+      "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
+    X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
+    X(LOST_REMOTE_STATE, EXCUSED,                                                                  \
+      "A follower cannot start after a remote segment that is lost, or whose metadata is lost.")   \
+    X(IRREPARABLE_DAMAGE, EXCUSED,                                                                 \
+      "Reported damage remains if no replica has usable records. The run ends.")                   \
+    X(DIFFERENT_COMPACTION, EXCUSED,                                                               \
+      "Intact batches cannot repair a replica that was compacted to a different offset.")          \
+    X(LATE_REPLICAS, EXCUSED,                                                                      \
+      "A restored leader waits only for leader.recovery.timeout.ms. The other checks end.")        \
+    X(COMPACTED_CONFLICT, EXCUSED,                                                                 \
+      "A new replica of a compacted log has no epoch to compare before its first batch.")          \
+    X(LOST_LOG_START, EXCUSED,                                                                     \
+      "If no replica has its first segments, a log starts after them. The run ends.")              \
+    X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
+      "A replica whose segments were all removed has not given up its records by choice.")         \
+    X(OPERATOR_ELECTION, EXCUSED,                                                                  \
+      "A partition needs an operator if all its candidates have lost their log directory.")        \
+    X(UNDELETE_UNCLEAN_ELECTION, SKIPPED,                                                          \
+      "An unclean election may lose records, offsets or outcomes of the undeleted topic.")         \
+    X(UNDELETE_DISK_FAULT, EXCUSED,                                                                \
+      "A deleted topic is not replicated, so a disk fault may cost it records.")                   \
+    /* Tiered storage and backups */                                                               \
+    X(UNSEEN_REMOTE_METADATA, SKIPPED,                                                             \
+      "A broker may have read remote log metadata that the checker has not seen yet.")             \
+    X(UNTRACKED_UPLOAD, SKIPPED,                                                                   \
+      "The checker has no committed batches of topics that are deleted or elected uncleanly.")     \
+    X(LOST_LEADER_EPOCHS, EXCUSED,                                                                 \
+      "A replica has 30 s to recover its lost leader epochs from the remote log metadata.")        \
+    X(LOST_FIRST_LOCAL_SEGMENT, EXCUSED,                                                           \
+      "A replica whose local segment was removed has to restore it only after the last fault.")    \
+    X(REPLACED_UPLOADER, SKIPPED,                                                                  \
+      "After its leader epoch, a broker need not keep the records of its damaged upload.")         \
+    X(BORROWED_SEGMENT, EXCUSED,                                                                   \
+      "The objects of a restored segment belong to the source cluster.")                           \
+    X(OVERLAPPING_SEGMENTS, EXCUSED,                                                               \
+      "Retention by size does not count a segment that overlaps one of another leader.")           \
+    X(UPLOAD_OF_DEAD_BROKER, SKIPPED,                                                              \
+      "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
+    X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
+      "A delayed record could finish an upload, so it stays until another one replaces it.")       \
+    X(LATE_OBJECT, EXCUSED,                                                                        \
+      "No broker can know of an object that arrives after its request has failed.")                \
+    X(SILENT_OBJECT_DAMAGE, EXCUSED,                                                               \
+      "A broker cannot report a flipped bit in an object that it has not read.")                   \
+    X(REPORTED_OBJECT_LOSS, EXCUSED,                                                               \
+      "No replica can replace an object that is reported as lost, so the test restores it.")       \
+    X(DISABLED_TIERING, SKIPPED,                                                                   \
+      "Turning tiering off deletes remote records that are inside retention.")                     \
+    X(SHARED_KEY, EXCUSED,                                                                         \
+      "Clusters with one prefix share the ownership marker and the keys that test the store.")     \
+    X(DISCARDED_BACKUP, SKIPPED,                                                                   \
+      "A backup is deleted with its topic, or when tiering is turned off.")                        \
+    X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
+      "An unclean election may discard records that were reported as backed up.")                  \
+    X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \
+    X(EXPOSURE_OF_RESTORE_MARKER, SKIPPED,                                                         \
+      "A transaction marker that a restore wrote counts only from when this process had it.")      \
+    /* Self-healing */                                                                             \
+    X(STUCK_PARTITION, SKIPPED,                                                                    \
+      "No replica can move or catch up without a working leader and remote log metadata.")         \
+    X(BLOCKED_GOAL, EXCUSED, "A goal that is reported as blocked or waiting need not be reached.") \
+    X(EMPTY_NEW_BROKER, EXCUSED,                                                                   \
+      "A new broker may stay empty if there are few replicas, or if a partition is stuck.")        \
+    X(STALLED_MOVE, SKIPPED,                                                                       \
+      "An old move may copy nothing any more, and does not count towards the limit of moves.")     \
+    X(NEW_REASON_TO_MOVE, EXCUSED,                                                                 \
+      "A new request or a new failure of the broker may repeat a cancelled move.")                 \
+    X(UNMEASURED_MOVE, SKIPPED,                                                                    \
+      "The rate is checked only during faults, for a known size and without a restart.")           \
+    X(UNDELETE_ON_DRAINED_BROKER, EXCUSED,                                                         \
+      "An undeleted replica returns where its files are, and is then drained again.")
+
+enum exemption {
+#define X(name, effect, reason) EXEMPT_##name,
+    EXEMPTION_TABLE(X)
+#undef X
+        EXEMPTIONS
+};
+
+/* Counts one use. The counts cover all runs of the process, and never affect a run. */
+void exemption_count(enum exemption exemption);
+
+/* Returns `applies`, and counts a use if it is true. Test for the violation first, as in
+ * `if (is_violated && !exempt(EXEMPT_NAME, has_reason))`. */
+static inline bool exempt(enum exemption exemption, bool applies)
+{
+    if (applies) {
+        exemption_count(exemption);
+    }
+    return applies;
+}
+
+/* Prints one line with the count of each exemption that was used. */
+void exemptions_print_counts(void);
+/* Prints a line for every exemption, with its count, effect and reason. */
+void exemptions_print_table(void);
