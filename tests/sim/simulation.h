@@ -43,6 +43,7 @@ struct disk_faults {
 
 /* What checkers/fencing.c saw of an active controller after the previous simulator event. */
 struct fencing_state {
+    uint64_t node_events;                 /* sim_node_events at the last check. */
     int64_t unfenced_epochs[SERVERS_MAX]; /* Each broker's epoch, or -1 if it was fenced. */
     bool is_unresponsive[SERVERS_MAX];
     bool was_busy;

@@ -171,6 +171,10 @@ void fencing_checker_step(struct simulation *run)
             continue;
         }
         int64_t now_ms = env_now_ms(server->broker->env);
+        if (state->now_ms == now_ms && state->node_events == sim_node_events(server->node)) {
+            continue; /* The controller has not run since the last check. */
+        }
+        state->node_events = sim_node_events(server->node);
         if (state->now_ms < now_ms - STALL_MIN_MS) {
             state->stall_start_ms = state->now_ms;
             state->stall_end_ms = now_ms;

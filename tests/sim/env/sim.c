@@ -96,6 +96,11 @@ uint64_t sim_events(const struct sim *sim)
     return sim->events;
 }
 
+uint64_t sim_node_events(const struct sim_node *node)
+{
+    return node->events;
+}
+
 int64_t sim_between(struct sim *sim, int64_t min, int64_t max)
 {
     ASSERT(min <= max);
@@ -296,9 +301,11 @@ static bool step(struct sim *sim)
         return true;
     }
     for (int i = 0; node == NULL && i < sim->node_count; i++) {
+        sim->nodes[i]->events++;
         set_clocks(sim->nodes[i]);
     }
     if (node != NULL) {
+        node->events++;
         set_clocks(node);
     }
     sim->current_node = node;

@@ -50,6 +50,9 @@ uint64_t sim_events(const struct sim *sim);
 /* Runs one event. Returns false if the queue is empty. Must not be called from a node's
  * callback. */
 bool sim_step(struct sim *sim);
+/* Returns the number of events that may have changed the node: its own, and those of no node, such
+ * as sim_at callbacks. */
+uint64_t sim_node_events(const struct sim_node *node);
 /* Runs events until `reached` returns true, for_ms of virtual time pass, or max_events have run (0
  * for no limit). `reached` may be NULL and must not modify nodes. Returns true if it was
  * satisfied. */

@@ -53,13 +53,18 @@ static size_t dir_search(const struct sim_dir *dir, const char *name, bool *foun
     size_t high = dir->count;
     while (low < high) {
         size_t mid = low + (high - low) / 2;
-        if (strcmp(dir->entries[mid].name, name) < 0) {
+        int order = strcmp(dir->entries[mid].name, name);
+        if (order == 0) {
+            *found = true;
+            return mid;
+        }
+        if (order < 0) {
             low = mid + 1;
         } else {
             high = mid;
         }
     }
-    *found = low < dir->count && strcmp(dir->entries[low].name, name) == 0;
+    *found = false;
     return low;
 }
 
@@ -114,8 +119,10 @@ static void dir_copy(struct sim_dir *to, const struct sim_dir *from)
 static bool next_part(const char **path, char *name, size_t name_size)
 {
     for (;;) {
-        *path += strspn(*path, "/");
-        size_t length = strcspn(*path, "/");
+        while (**path == '/') {
+            (*path)++;
+        }
+        size_t length = (size_t)(strchrnul(*path, '/') - *path);
         if (length == 0) {
             return false;
         }
@@ -152,7 +159,9 @@ struct sim_inode *sim_disk_parent(const struct sim_disk *disk, const char *path,
         if (more) {
             at = sim_dir_find(&at->now, name);
             at = at != NULL && at->is_dir ? at : NULL;
-            snprintf(name, name_size, "%s", next);
+            size_t size = strlen(next) + 1;
+            ASSERT(size <= name_size);
+            memcpy(name, next, size);
         }
     }
     return name[0] != '\0' ? at : NULL;
@@ -550,22 +559,33 @@ void sim_disk_remove(struct sim_node *node, const char *path)
     }
 }
 
+static void walk_inode(const struct sim_inode *inode, const char *path,
+                       void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),
+                       void *ctx)
+{
+    if (!inode->is_dir) {
+        each(ctx, path, inode->seen.data, (size_t)inode->seen.size);
+        return;
+    }
+    struct bytes below = {0};
+    bytes_append(&below, path, strlen(path));
+    bytes_append(&below, "/", 1);
+    size_t prefix_size = below.size;
+    for (size_t i = 0; i < inode->now.count; i++) {
+        const struct sim_entry *entry = &inode->now.entries[i];
+        below.size = prefix_size;
+        bytes_append(&below, entry->name, strlen(entry->name) + 1);
+        walk_inode(entry->inode, (const char *)below.data, each, ctx);
+    }
+    bytes_free(&below);
+}
+
 void sim_disk_walk(const struct sim_node *node, const char *path,
                    void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),
                    void *ctx)
 {
     const struct sim_inode *inode = sim_disk_find(&node->disk, path);
-    if (inode == NULL) {
-        return;
-    }
-    if (!inode->is_dir) {
-        each(ctx, path, inode->seen.data, (size_t)inode->seen.size);
-        return;
-    }
-    for (size_t i = 0; i < inode->now.count; i++) {
-        struct bytes below = {0};
-        bytes_printf(&below, "%s/%s", path, inode->now.entries[i].name);
-        sim_disk_walk(node, (const char *)below.data, each, ctx);
-        bytes_free(&below);
+    if (inode != NULL) {
+        walk_inode(inode, path, each, ctx);
     }
 }

@@ -339,6 +339,7 @@ struct sim_node {
     int64_t wall_offset_ms;
     struct rng rng;
     struct logger logger;
+    uint64_t events; /* See sim_node_events. */
     struct sim_event wake;
     struct list queues;
     struct list tasks;
