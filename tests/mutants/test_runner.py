@@ -1,0 +1,112 @@
+"""Tests the mutant runner on a small CMake project, whose simulator fails on seed 2 without any mutant."""
+import pathlib
+import subprocess
+
+import pytest
+
+from tests.mutants import run
+
+PROJECT = {
+    'CMakeLists.txt': '''
+        cmake_minimum_required(VERSION 3.22)
+        project(example C)
+        set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+        include_directories(.)
+        add_library(rule STATIC broker/rule.c)
+        foreach(name sim test_rule test_broken)
+          add_executable(${name} ${name}.c)
+          target_link_libraries(${name} rule)
+        endforeach()''',
+    'broker/rule.h': 'enum { LIMIT = 100 };\nint holds(int n);\n',
+    'broker/rule.c': '#include "broker/rule.h"\nint holds(int n) { return n != 2 && n < /* a comment */ LIMIT; }\n',
+    'broker/unused.c': 'int unused;\n',
+    'sim.c': r'''
+        #include <stdio.h>
+        #include <stdlib.h>
+        #include <string.h>
+        #include "broker/rule.h"
+        int main(int argc, char **argv)
+        {
+            int seed = atoi(argv[argc - 1]);
+            if (strcmp(argv[1], "--unknown") == 0) {
+                return 2;
+            }
+            if (!holds(seed) || (strcmp(argv[1], "--strict") == 0 && seed == 4)) {
+                printf("seed %d FAILED at 1 s: broken [checker.c]\n", seed);
+                return 1;
+            }
+            return 0;
+        }''',
+    'test_rule.c': '#include <stdio.h>\n#include "broker/rule.h"\nint main(void) { return !holds(5) && puts("FAILED"); }\n',
+    'test_broken.c': '#include <stdio.h>\n#include "broker/rule.h"\nint main(void) { return !holds(2) && puts("FAILED"); }\n',
+}
+
+
+def fails_from(seed):
+    return f'--- broker/rule.c\n-n < LIMIT\n+n < {seed}\n'
+
+
+@pytest.fixture(scope='module')
+def root(tmp_path_factory):
+    root = tmp_path_factory.mktemp('project')
+    (root / 'tests/mutants').mkdir(parents=True)
+    (root / 'broker').mkdir()
+    for name, text in PROJECT.items():
+        (root / name).write_text(text)
+    subprocess.run(['cmake', '-G', 'Ninja', '-B', 'build'], cwd=root, check=True)
+    subprocess.run(['ninja', '-C', 'build'], cwd=root, check=True)
+    return root
+
+
+@pytest.fixture
+def judge(root, capsys):
+    def run_mutant(check, edit, *options):
+        (root / 'tests/mutants/m.mutant').write_text(f'# {check}\n# A rule.\n{edit}')
+        status = run.main(['--build', str(root / 'build'), *options], root)
+        return status, capsys.readouterr().out
+    return run_mutant
+
+
+@pytest.mark.parametrize('check, edit, status, expected', [
+    ('test: test_rule', fails_from(4), 0, 'caught by test_rule'),
+    ('test: test_rule', '--- broker/rule.h\n-100\n+4\n', 0, 'caught by test_rule'),
+    ('test: test_rule', fails_from(50), 1, 'no test caught it'),
+    ('test: test_broken', fails_from(4), 1, 'test_broken fails without the mutant'),
+    ('test: test_broken test_rule', fails_from(4), 0, 'caught by test_rule'),
+    ('sim: --count 3', fails_from(4), 1, 'sim --seed 2 fails without the mutant'),
+    ('sim:', fails_from(4), 0, 'caught by checker.c in sim --seed 4:'),
+    ('sim: --strict', fails_from(4), 0, 'caught by checker.c in sim --strict --seed 5:'),
+    ('sim: --seed 30', fails_from(4), 0, 'in sim --seed 30:'),
+    ('sim:', fails_from(50), 0, '0 caught, 1 undecided, 0 failed'),
+    ('sim:', '# caught: seed 60 by checker.c\n' + fails_from(4), 0, 'in sim --seed 60:'),
+    ('sim: --unknown', fails_from(4), 1, 'without reporting a failed check'),
+    ('sim:', fails_from('undeclared'), 1, 'undeclared'),
+    ('sim:', '--- broker/unused.c\n-int\n+long\n', 1, 'is not built from'),
+    ('sim:', '--- broker/rule.c\n-int\n+long\n', 1, 'matches 2 places'),
+])
+def test_outcome_in_a_sample(judge, check, edit, status, expected):
+    actual, output = judge(check, edit, '--sample', '1')
+    assert expected in output
+    assert actual == status
+
+
+def test_record_replaces_a_seed_that_fails_without_the_mutant(judge, root):
+    judge('sim:', '# caught: seed 2 by old.c\n' + fails_from(20), '--record')
+    assert (root / 'tests/mutants/m.mutant').read_text() == '# sim:\n# A rule.\n# caught: seed 20 by checker.c\n' + fails_from(20)
+
+
+def test_sources_and_build_stay_unchanged(judge, root):
+    def contents():
+        return {path: path.read_bytes() for path in root.rglob('*') if path.is_file() and path.suffix != '.mutant'}
+
+    before = contents()
+    assert judge('sim:', fails_from(4))[0] == 0
+    assert contents() == before
+    assert 'caught' not in (root / 'tests/mutants/m.mutant').read_text()
+
+
+def test_samples_are_repeatable_and_reach_every_mutant():
+    paths = [pathlib.Path(f'{number}.mutant') for number in range(50)]
+    assert run.sample(paths, 5, 'commit') == run.sample(paths[::-1], 5, 'commit')
+    assert len(run.sample(paths, 5, 'commit')) == 5
+    assert {path for commit in range(100) for path in run.sample(paths, 5, commit)} == set(paths)
