@@ -3,12 +3,16 @@
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/config/config_report.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
+#include "broker/os/os.h"
 #include "broker/rpc/node_tokens.h"
+#include "broker/security/jwt.h"
 #include "broker/security/sasl_server.h"
 #include "common/client/client_tls.h"
+#include "common/net/tls.h"
 #include "common/secrets/secrets.h"
 
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)

@@ -2,7 +2,8 @@
 #pragma once
 
 #include "broker/options.h"
-#include "broker/os/os.h"
+
+struct os;
 
 /* Loads and checks the file, the environment and the command line, and logs every problem. Returns
  * settings that the caller frees, or NULL after an error. Blocks while it reads files. */
@@ -16,11 +17,3 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
 /* Applies logger.level and logger.format. --verbose overrides the level. */
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);
-
-/* Reads the configuration again while the node runs (SIGHUP). */
-
-/* Applies the logger.* settings to `running` and to the logger, and logs the name of every other
- * setting that differs from `running`. An invalid configuration changes nothing. Blocks while it
- * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
-const char *reload_configuration(struct os *os, const struct options *options,
-                                 struct broker_settings *running, struct logger *logger);

@@ -3,13 +3,15 @@
 #include <signal.h>
 
 #include "broker/config/memory_plan.h"
+#include "broker/config/print_config.h"
+#include "broker/configuration.h"
 #include "broker/env/audit.h"
 #include "broker/log/write/batch_validator.h"
 #include "broker/monitoring.h"
-#include "broker/configuration.h"
-#include "broker/service.h"
 #include "broker/os/log_output.h"
-#include "broker/config/config_loader.h"
+#include "broker/os/os.h"
+#include "broker/reload.h"
+#include "broker/service.h"
 #include "common/base/hash.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"

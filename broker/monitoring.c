@@ -1,8 +1,10 @@
 #include "broker/monitoring.h"
 
 #include "broker/config/metrics_config.h"
+#include "broker/config/sasl_config.h"
 #include "broker/os/metrics_endpoint.h"
-#include "broker/security/sasl_server.h"
+#include "broker/os/os.h"
+#include "broker/security/sasl_plain.h"
 #include "broker/security/tls_settings.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/status.h"

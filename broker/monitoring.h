@@ -2,9 +2,11 @@
  * requests for its metrics. */
 #pragma once
 
-#include "broker/os/os.h"
-#include "broker/server/broker.h"
+#include "common/base/prelude.h"
 
+struct broker;
+struct broker_settings;
+struct os;
 struct monitoring;
 
 /* Stores the result in *out, or NULL if no endpoint is configured. *broker is read only once the

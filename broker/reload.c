@@ -1,3 +1,5 @@
+#include "broker/reload.h"
+
 #include "broker/configuration.h"
 
 /* Returns NULL if the setting has its default value implicitly. That differs from setting the

@@ -7,11 +7,16 @@
 
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
-#include "console/app/commands.h"
+#include "common/secrets/secrets.h"
+#include "console/app/command_table.h"
 #include "console/app/interactive_main_loop.h"
+#include "console/app/options.h"
 #include "console/app/print_view_once.h"
+#include "console/app/commands.h"
+#include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
+#include "console/model/text_format.h"
 
 /* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
  * a check 2 means "critical", so "unknown" is returned instead. */

@@ -2,10 +2,16 @@
  *
  * A resource is authorized by its name, whether or not it exists, so that an error does not reveal
  * its existence. As in Kafka, an unknown topic id gets UNKNOWN_TOPIC_ID: ids cannot be guessed. */
+#include "broker/api/access.h"
+
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
+#include "broker/env/audit.h"
 #include "broker/memory/budget.h"
+#include "broker/security/authorizer.h"
 #include "common/wire/acl_operations.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
 
 /* The outcome of request_authorize(), which is applied to the response. */
 struct access_state {

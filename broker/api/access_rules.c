@@ -1,6 +1,10 @@
 /* The authorization rules in api_table.c that need code. Source: Kafka 4.4.0's KafkaApis and
  * ControllerApis. */
 #include "broker/api/handlers.h"
+#include "common/base/config.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/reflection.h"
 
 enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };
 

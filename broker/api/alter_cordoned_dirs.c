@@ -2,6 +2,10 @@
  * log directories only by ID. A broker accepts only its own paths. A controller accepts from a
  * client only the paths that are cordoned already. One invalid value rejects the whole request. */
 #include "broker/api/handlers.h"
+#include "broker/config/broker_config.h"
+#include "broker/config/cordoned_dirs.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 #define KEY "cordoned.log.dirs"
 

@@ -7,7 +7,10 @@
  * REQUEST_TIMED_OUT, the move still goes on.
  */
 #include "broker/api/handlers.h"
-#include "broker/log/move/log_move.h"
+#include "broker/config/cordoned_dirs.h"
+#include "broker/env/audit.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)

@@ -8,19 +8,15 @@
 #pragma once
 
 #include "broker/api/access.h"
-#include "broker/api/fetch_session.h"
 #include "broker/api/statistics/statistics.h"
-#include "broker/coordinator/group/group.h"
-#include "broker/coordinator/transaction/transaction.h"
+#include "broker/env/scheduler.h"
 #include "broker/metrics/client_table.h"
-#include "broker/quorum/quorum.h"
-#include "broker/security/authorizer.h"
 #include "broker/security/principal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
+struct api_call;
 struct request;
 struct api_row;
+struct client_job;
 
 /* The maximum memory that decoding one request may allocate, which is enough for a million
  * partitions. Without this limit, a request with tens of millions of array elements could exhaust
@@ -281,10 +277,3 @@ bool api_topic_name_valid(struct wire_str name);
  * unknown. */
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,
                                     const struct uuid *id);
-
-/* Serves the calls that this broker sends to itself (broker/rpc/rpc.h) with the ordinary handlers.
- * Such a request has no connection. A Fetch therefore copies its records into memory. */
-
-/* These implement struct rpc_handler. `api` is the struct api_context. */
-void *local_request_start(void *api, struct rpc_call *call);
-void local_request_cancel(void *state);

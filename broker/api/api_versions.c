@@ -6,7 +6,10 @@
  * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
 #include "broker/api/handlers.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/telemetry/telemetry.h"
+#include "broker/quorum/quorum.h"
+#include "broker/telemetry/subscription.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 /* Clients send telemetry requests for as long as they are advertised, even without a subscription.
  * Kafka advertises them only if it has a plug-in that receives the metrics. */

@@ -3,7 +3,11 @@
  * A worker matches the client against the subscriptions and decodes its metrics, because both take
  * time that depends on the input. broker/telemetry then decides whether the request is accepted. */
 #include "broker/api/handlers.h"
+#include "broker/env/client_job.h"
+#include "broker/telemetry/subscription.h"
 #include "broker/telemetry/telemetry.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 struct telemetry_job {
     struct client_job base;

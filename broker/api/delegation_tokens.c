@@ -4,7 +4,9 @@
 #include "broker/api/handlers.h"
 #include "broker/config/sasl_config.h"
 #include "broker/metadata/security_entries.h"
-#include "common/sasl/scram.h"
+#include "common/sasl/delegation_token.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 #include "common/wire/principal_text.h"
 
 /* A client must have proved its identity, and not with a token, which could otherwise be made to

@@ -6,6 +6,9 @@
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */

@@ -1,6 +1,8 @@
 /* DescribeAcls (KIP-140) lists the committed ACLs that match a filter, by resource pattern. */
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 struct listing {
     struct describe_acls_response *response;

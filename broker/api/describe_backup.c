@@ -1,6 +1,7 @@
 /* DescribeBackup, a private API, lists what a key prefix of the object store can restore. */
 #include "broker/api/handlers.h"
 #include "broker/tier/catalog.h"
+#include "common/wire/kafka_error.h"
 
 static void on_backup_described(void *ctx, const struct describe_backup_response *response,
                                 struct arena arena)

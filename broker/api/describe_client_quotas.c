@@ -1,6 +1,8 @@
 /* DescribeClientQuotas (KIP-546): lists the quotas of the entities that match a filter. */
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
 

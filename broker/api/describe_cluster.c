@@ -1,6 +1,11 @@
 /* DescribeCluster (KIP-700, KIP-919, KIP-1073) lists the brokers on a broker listener, and the
  * controllers on a controller listener. */
 #include "broker/api/handlers.h"
+#include "broker/config/broker_config.h"
+#include "broker/config/endpoints.h"
+#include "broker/quorum/quorum.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
 

@@ -2,6 +2,9 @@
 #include "broker/api/handlers.h"
 #include "broker/config/resource_config.h"
 #include "common/base/utf8.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/request_response.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */

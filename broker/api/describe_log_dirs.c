@@ -2,10 +2,14 @@
  * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
  * for a client that asks for them. */
 #include "broker/api/handlers.h"
+#include "broker/config/broker_config.h"
+#include "broker/config/cordoned_dirs.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 

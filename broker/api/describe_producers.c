@@ -1,5 +1,8 @@
 /* DescribeProducers (KIP-664) returns the producer state of a local replica, leader or follower. */
 #include "broker/api/handlers.h"
+#include "broker/log/log.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { PRODUCERS_PER_STEP = 128 };
 

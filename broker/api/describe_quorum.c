@@ -1,6 +1,9 @@
 /* DescribeQuorum (KIP-595) for __cluster_metadata-0. Only the quorum leader knows the progress of
  * the other replicas, so a broker forwards the request to it. */
 #include "broker/api/handlers.h"
+#include "broker/quorum/quorum.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 void api_describe_quorum(struct request *request)
 {

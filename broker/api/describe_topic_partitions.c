@@ -2,6 +2,10 @@
  * response, with a cursor to the next page. It is the only API that reports eligible leader
  * replicas. */
 #include "broker/api/handlers.h"
+#include "broker/config/broker_config.h"
+#include "common/base/config.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 typedef struct describe_topic_partitions_response_topic response_topic;
 typedef struct describe_topic_partitions_response_partition response_partition;

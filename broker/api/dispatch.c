@@ -10,6 +10,11 @@
  * Failure modes: decoding reports an unsupported API or version, or a malformed request, to its
  * caller. Only ApiVersions reaches its handler with an unknown version (KIP-511). */
 #include "broker/api/handlers.h"
+#include "broker/quorum/quorum.h"
+#include "broker/security/authorizer.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/reflection.h"
 #include "common/wire/string_codec.h"
 
 enum {

@@ -9,6 +9,9 @@
 #include <arpa/inet.h>
 
 #include "broker/api/handlers.h"
+#include "broker/memory/account.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 /* Replaces the request with the embedded one. Returns 0 or the error code for the Envelope. */
 static int16_t open_envelope(struct request *request, struct err_text *why)

@@ -12,12 +12,17 @@
  * cancelled, and the next request in the fetch session checks the remaining partitions. */
 #include "broker/api/fetch.h"
 
+#include "broker/api/handlers.h"
 #include "broker/api/long_poll.h"
 #include "broker/api/throttling.h"
-#include "broker/log/read/batch_cache.h"
+#include "broker/config/broker_config.h"
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/read/batch_cache.h"
+#include "broker/log/read/range_check.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/read.h"
+#include "common/base/config.h"
+#include "common/wire/kafka_error.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per

@@ -10,7 +10,10 @@
  * fetch_response.c builds the response. */
 #pragma once
 
-#include "broker/api/handlers.h"
+#include "broker/api/api.h"
+#include "broker/replica/replica.h"
+#include "common/base/hash.h"
+#include "common/wire/messages.h"
 
 struct fetch;
 struct fetch_session;

@@ -6,7 +6,9 @@
  * replica in that rack. It prefers the highest log end offset, then the most recent catch-up, then
  * the highest broker id. */
 #include "broker/api/fetch.h"
+#include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
+#include "common/wire/kafka_error.h"
 
 enum { ANY_REPLICA_VERSION = 11 };
 

@@ -6,6 +6,7 @@
  * current (KIP-903) and, in the replica module, the broker must host the partition. */
 #include "broker/api/fetch.h"
 #include "broker/replica/compaction.h"
+#include "common/wire/kafka_error.h"
 
 /* A response that would carry only a new high watermark waits this long for records. Otherwise a
  * producer's next batch would find the followers busy with that extra round trip. */

@@ -1,5 +1,8 @@
 /* The set of partitions of a Fetch request or fetch session. */
 #include "broker/api/fetch.h"
+#include "broker/memory/account.h"
+#include "common/base/hash.h"
+#include "common/wire/kafka_error.h"
 
 void fetch_part_queue(struct fetch_part *part)
 {

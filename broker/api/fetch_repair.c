@@ -2,8 +2,10 @@
  * (broker/replica/repair.c). Any replica serves them, up to its log end offset, because the other
  * replica compares the leader epochs. The client needs ClusterAction (fetch.c). */
 #include "broker/api/fetch.h"
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/compaction.h"
+#include "common/wire/kafka_error.h"
 
 bool fetch_is_repair(const struct request *request)
 {

@@ -1,9 +1,10 @@
 /* Builds a Fetch response from the results of the last pass, and counts its records. */
 #include "broker/api/fetch.h"
-
+#include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/kafka_error.h"
 
 /* Appends pointers to the partitions of the response to `chosen`. */
 static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)

@@ -17,10 +17,14 @@
  *
  * Sessions are independent of connections, but belong to one principal. A delayed request fails if
  * its session is evicted, and gets an empty response if the client closes the session. */
-#include "broker/api/fetch.h"
 #include "broker/api/fetch_session.h"
+
+#include "broker/api/fetch.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
+#include "broker/security/authorizer.h"
+#include "common/base/hash.h"
+#include "common/wire/kafka_error.h"
 
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
 enum { EVICT_AFTER_MS = 120000, EVICTION_BACKOFF_MS = 1000 };

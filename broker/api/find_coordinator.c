@@ -2,6 +2,8 @@
  * topic on first use. Version 4 batches keys (KIP-699). */
 #include "broker/api/handlers.h"
 #include "broker/coordinator/share/share_coordinator.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { BATCHED_SINCE = 4, SHARE_SINCE = 6 };
 

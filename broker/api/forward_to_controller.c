@@ -1,8 +1,11 @@
 /* Passes controller and quorum requests to the module that handles them, and relays the
  * response. */
-#include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
+#include "broker/api/throttling.h"
 #include "broker/controller/controller.h"
+#include "broker/quorum/quorum.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { LARGE_ARENA_BYTES = 64 << 10 };
 

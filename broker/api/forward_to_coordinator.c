@@ -2,7 +2,12 @@
 #include <fnmatch.h>
 
 #include "broker/api/handlers.h"
+#include "broker/coordinator/group/group.h"
 #include "broker/coordinator/share/share_coordinator.h"
+#include "broker/coordinator/transaction/transaction.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/request_response.h"
 
 static void on_done(struct coordinator_call *call)
 {

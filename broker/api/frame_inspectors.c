@@ -1,6 +1,6 @@
 #include "broker/api/frame_inspectors.h"
 
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/write/frame_summary.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages.h"
 

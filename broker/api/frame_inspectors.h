@@ -1,5 +1,5 @@
 /* Checks the record batches in a frame on a network thread (broker/env/offload.h), and attaches the
- * results to the frame (broker/log/write/frame_summary.c). Both functions accept any bytes, and
+ * results to the frame (broker/log/write/frame_summary.h). Both functions accept any bytes, and
  * leave the reporting of errors to the event loop. */
 #pragma once
 

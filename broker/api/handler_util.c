@@ -1,7 +1,7 @@
 /* Helpers shared by the request handlers. */
-#include "broker/rpc/topic_creator.h"
-
 #include "broker/api/handlers.h"
+#include "broker/rpc/topic_creator.h"
+#include "common/wire/kafka_error.h"
 
 void *api_response(struct request *request)
 {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/api/large_request.h"
-#include "common/wire/reflection.h"
+#include "broker/metadata/internal_topics.h"
 
 /* Gives an array field `n` zeroed items from the request's arena. */
 #define API_ARRAY(request, field, n)                                                               \
@@ -166,3 +166,14 @@ void api_quorum_call(struct request *request);
 void api_envelope(struct request *request);
 /* Completes a forwarded request with an error for the Envelope, and no embedded response. */
 void api_reject_envelope(struct request *request, int16_t error);
+
+/* Sends the frame in `out`, and frees `out`. If `invalid_field` is not NULL, it names the field
+ * that could not be encoded, and the connection is closed instead, unless it is a broker's that
+ * forwarded the request. */
+void request_send_encoded(struct request *request, struct wire_out *out, const char *invalid_field);
+/* Writes a frame with a size prefix of 0, and returns NULL or the name of an invalid field. It
+ * reads only the request's headers, so it may run on a worker. */
+const char *request_encode_frame(const struct request *request, const void *response,
+                                 struct wire_out *out);
+/* Does the part of request_free() that must wait while a worker reads the request. */
+void request_free_memory(struct request *request);

@@ -3,7 +3,9 @@
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
+#include "broker/env/client_job.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/reflection.h"
 
 /* This many items take a fraction of a turn. */
 enum { ITEMS_ON_LOOP_MAX = 200 };

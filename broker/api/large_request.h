@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/api/api.h"
+#include "broker/coordinator/runtime/coordinator.h"
 
 /* Returns the committed image or, for a large request, the image as of its first turn. */
 static inline const struct image *request_image(const struct request *request)
@@ -45,17 +46,5 @@ const struct image_topic *topic_cursor_next(struct topic_cursor *cursor,
  * items may move. */
 #define API_APPEND(request, field) PUSH_ITEM(&(request)->arena, field)
 
-/* The remaining functions connect this file with request.c. */
-
 /* Encodes the response on a worker, and then sends it. */
 void request_encode_on_worker(struct request *request, const void *response);
-/* Sends the frame in `out`, and frees `out`. If `invalid_field` is not NULL, it names the field
- * that could not be encoded, and the connection is closed instead, unless it is a broker's that
- * forwarded the request. */
-void request_send_encoded(struct request *request, struct wire_out *out, const char *invalid_field);
-/* Writes a frame with a size prefix of 0, and returns NULL or the name of an invalid field. It
- * reads only the request's headers, so it may run on a worker. */
-const char *request_encode_frame(const struct request *request, const void *response,
-                                 struct wire_out *out);
-/* Does the part of request_free() that must wait while a worker reads the request. */
-void request_free_memory(struct request *request);

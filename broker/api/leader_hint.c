@@ -1,6 +1,7 @@
 /* Leader hints (KIP-951): NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH responses include the
  * current leader, which saves the client a Metadata request. */
 #include "broker/api/handlers.h"
+#include "common/wire/kafka_error.h"
 
 struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
                                   int32_t partition, int16_t error)

@@ -1,6 +1,8 @@
 /* ListConfigResources (KIP-1142) lists topics, brokers, broker loggers, client metrics
  * subscriptions and groups with configs. Version 0 lists only the subscriptions. */
 #include "broker/api/handlers.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum {
     TOPIC = 2,

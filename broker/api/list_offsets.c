@@ -4,10 +4,12 @@
  * For a consumer (replica id -1) only the leader responds, and the latest offset is the high
  * watermark, which is unavailable just after an election (KIP-207). For the debugging replica id
  * -2, any replica returns its log end offset; tools use this to measure follower lag. */
-#include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
+#include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/read.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum {
     TIME_LATEST = -1,

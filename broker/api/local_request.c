@@ -1,4 +1,10 @@
+#include "broker/api/local_request.h"
+
 #include "broker/api/api.h"
+#include "broker/config/broker_config.h"
+#include "broker/memory/account.h"
+#include "broker/rpc/rpc.h"
+#include "common/wire/kafka_error.h"
 
 struct local_request {
     struct env *env;

@@ -7,7 +7,11 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/throttling.h"
+#include "broker/config/broker_config.h"
 #include "broker/rpc/topic_creator.h"
+#include "common/base/config.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { PARTITIONS_PER_STEP = 8 };
 

@@ -1,6 +1,9 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320) returns the end offset of an epoch in the leader's
  * log. With a private tagged field, it returns a follower's log position to a recovering leader. */
 #include "broker/api/handlers.h"
+#include "broker/replica/log_position.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 static void report_position(struct request *request, const struct image_topic *topic,
                             const struct uuid *topic_id,

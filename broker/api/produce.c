@@ -12,11 +12,15 @@
  * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
  * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. With acks=0 an error
  * closes the connection, as in Kafka, so that the producer refreshes its metadata. */
-#include "broker/metadata/stored_tables.h"
-#include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
-#include "broker/coordinator/transaction/verification.h"
+#include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
+#include "broker/coordinator/transaction/verification.h"
+#include "broker/log/write/frame_summary.h"
+#include "broker/metadata/stored_tables.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/request_response.h"
 
 enum {
     RECHECK_MIN_MS = 10,

@@ -10,6 +10,7 @@
  *
  * The table has a fixed size, because losing an entry only falls back to Kafka's behaviour. */
 #include "broker/api/handlers.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     REMEMBER_MS = 300000,

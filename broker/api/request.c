@@ -1,7 +1,13 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
-#include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
+#include "broker/api/throttling.h"
+#include "broker/env/client_job.h"
+#include "broker/memory/account.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/reflection.h"
+#include "common/wire/request_response.h"
 
 /* A larger response would occupy the connection that a broker's forwarded requests share. */
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };

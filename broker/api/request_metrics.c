@@ -2,6 +2,8 @@
 
 #include "broker/api/fetch.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
 
 static int type_of(int16_t key)
 {

@@ -1,8 +1,10 @@
 /* The private APIs RestoreTopic, ClaimPrefix and DescribeRestores. */
-#include "broker/tier/restore/restore.h"
-
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
 #include "broker/metadata/restores.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/tier/restore/restore.h"
+#include "common/wire/kafka_error.h"
 
 static void on_restore_request_done(void *ctx, const void *response, const char *change)
 {

@@ -3,6 +3,9 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/mechanism.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "common/wire/request_response.h"
 
 void api_authenticate(struct request *request)
 {

@@ -12,11 +12,13 @@
  * stored. A client that is over its quota acquires nothing. */
 #include "broker/api/handlers.h"
 #include "broker/api/long_poll.h"
-#include "broker/metrics/counters.h"
 #include "broker/api/throttling.h"
+#include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
 #include "broker/share/share.h"
 #include "common/base/utf8.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
 
 enum { MEMBER_ID_MAX_LENGTH = 36, ACQUIRE_BATCH_OPTIMIZED = 0, ACQUIRE_RECORD_LIMIT = 1 };
 

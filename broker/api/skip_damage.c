@@ -7,7 +7,10 @@
  * (OFFSET_OUT_OF_RANGE) and its repair has failed (OPERATION_NOT_ATTEMPTED). After
  * REQUEST_TIMED_OUT, the range may still be skipped. */
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
 #include "broker/log/repair/damage.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum { SKIP_TIMEOUT_MS = 10000 };
 

@@ -4,9 +4,13 @@
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
+#include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/streams/endpoints.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
+#include "common/wire/request_response.h"
 
 enum { PROBLEMS_SHOWN_MAX = 3, ERROR_SHOWN_MAX_BYTES = 2048 };
 

@@ -1,8 +1,11 @@
 #include "broker/api/throttling.h"
 
 #include "broker/api/fetch.h"
+#include "broker/log/write/frame_summary.h"
 #include "broker/metrics/quota_usage.h"
-#include "broker/log/write/batch_validator.h"
+#include "broker/security/client_quotas.h"
+#include "common/wire/reflection.h"
+#include "common/wire/request_response.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, a response states a
  * throttle time of at most a second for this quota. A debt beyond CPU_DEBT_MAX_SECONDS is forgiven,

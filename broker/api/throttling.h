@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/api/api.h"
-#include "broker/security/client_quotas.h"
+#include "broker/metadata/security_entries.h"
 
 /* Decides whether a decoded request may be dispatched. If so, charges a Produce request's size to
  * producer_byte_rate. If the quota is in debt, through any connection, throttles this connection

@@ -1,7 +1,10 @@
 /* TxnOffsetCommit. The group's __consumer_offsets partition is verified like a partition of a
  * Produce request, and the group coordinator then stores the offsets or reports the failure. */
 #include "broker/api/handlers.h"
+#include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/verification.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 struct txn_offset_commit {
     struct request *request;

@@ -1,5 +1,6 @@
 /* Reads and checks the settings of the authorizer. */
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

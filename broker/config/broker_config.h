@@ -261,34 +261,15 @@ enum err topic_settings_check(const struct topic_settings *settings, struct err_
  * broker_settings_refresh(). */
 const char *topic_setting_default(const struct broker_settings *bs, const char *name);
 
-/* cordoned.log.dirs (KIP-1066) lists the log directories that receive no new replicas. */
-
-/* Below this metadata.version (4.3-IV0), the controller does not learn of cordons. */
-enum { METADATA_VERSION_WITH_CORDONS = 30 };
-
-/* Matches the list against the log directories, for broker_settings_refresh(). */
-void cordoned_dirs_refresh(struct broker_settings *bs);
-/* Returns true if the effective value is "*" or lists the log directory `path`, in its absolute or
- * its configured form. Trailing slashes are ignored. */
-bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path);
-/* Returns ERR_INVALID unless `cordoned` is "*" alone or has only entries of `log_dirs`. */
-enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,
+/* Validates one override. Returns the errors of topic_setting_check(). */
+enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
                              struct err_text *text);
+void group_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                            void *ctx, const struct config_visitor *visitor);
 
-/* The constraints between the settings of a tiered topic (KIP-405, KIP-950).
- *
- * Source: Kafka's LogConfig.validateTopicLogConfigValues. */
-
-/* Each function returns ERR_NONE, or ERR_INVALID with a message in `text`. */
-
-/* Accepts any topic that is neither tiered nor backed up. */
-enum err tiered_topic_config_check(const struct broker_settings *bs,
-                                   const struct topic_settings *topic, struct err_text *text);
-/* Rejects a change that turns tiering or backups off without consent to the deletion of remote
- * segments. */
-enum err tiered_topic_config_check_change(const struct topic_settings *before,
-                                          const struct topic_settings *after,
-                                          struct err_text *text);
-/* Checks the local retention in the broker's defaults, if tiered storage is enabled. */
-enum err tiered_topic_config_check_defaults(const struct broker_settings *bs,
-                                            struct err_text *text);
+/* These work like their counterparts for topics, but an interval outside its limits gives
+ * ERR_OUT_OF_RANGE. They run on the event loop. */
+enum err subscription_setting_check(const struct broker_settings *bs, const char *name,
+                                    const char *value, struct err_text *text);
+void subscription_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                                   void *ctx, const struct config_visitor *visitor);

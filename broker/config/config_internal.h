@@ -1,9 +1,11 @@
 /* Declarations private to the config module. */
 #pragma once
 
-#include "broker/config/config_loader.h"
 #include "broker/config/group_config.h"
 #include "common/sasl/mechanism.h"
+
+struct config_loader;
+struct config_report;
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
 
@@ -71,3 +73,6 @@ const struct topic_synonym *topic_synonyms(const char *name);
  * setting. */
 const struct topic_synonym *broker_synonyms(const char *name);
 void topic_defaults_free(struct broker_settings *bs);
+
+/* Checks that the files which the rsm.config.* settings name can be read. */
+void loader_check_remote_storage_files(struct config_loader *loader);

@@ -1,12 +1,18 @@
 #include "broker/config/config_loader.h"
 
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
+#include "broker/config/environment.h"
+#include "broker/config/leniency.h"
 #include "broker/config/loader_internal.h"
 #include "broker/config/sasl_config.h"
+#include "broker/config/unknown_settings.h"
 #include "common/base/ini.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
 #include "common/providers/config_providers.h"
+#include "common/sasl/jaas.h"
+#include "common/sasl/kerberos_login.h"
 #include "common/sasl/secret_text.h"
 
 #define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"

@@ -34,27 +34,6 @@ enum config_severity {
     CONFIG_SEVERITIES,
 };
 
-struct config_problem {
-    enum config_severity severity;
-    struct err_text message; /* never contains a password */
-};
-
-/* The problems in the order in which they were found. A zeroed struct is empty. */
-struct config_report {
-    struct config_problem *items;
-    size_t count;
-    size_t capacity;
-    size_t totals[CONFIG_SEVERITIES];
-    bool has_topology;  /* The roles, listeners and voters are valid, despite any other errors. */
-    bool is_formatting; /* copied from the sources */
-    /* A setting lacks its value, so the checks that need secrets and their files are skipped. */
-    bool has_unresolved_variable;
-};
-
-void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
-                       ...) __attribute__((format(printf, 3, 4)));
-void config_report_free(struct config_report *report);
-
 bool config_file_is_properties(const char *path);
 
 /* Loads `sources` into the new settings `bs` and checks them, adding every problem to the empty
@@ -62,7 +41,3 @@ bool config_file_is_properties(const char *path);
  */
 bool broker_settings_load(struct broker_settings *bs, const struct config_sources *sources,
                           struct config_report *report);
-
-/* Appends a "NAME=VALUE  # SOURCE" line for each static setting of the checked `bs`, with passwords
- * hidden. The settings that have their default value come last. */
-void broker_settings_print(const struct broker_settings *bs, struct bytes *out);

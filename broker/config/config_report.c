@@ -1,4 +1,5 @@
-/* Collects the errors and warnings of a configuration. */
+#include "broker/config/config_report.h"
+
 #include "broker/config/config_internal.h"
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,

@@ -1,4 +1,6 @@
 /* Matches cordoned.log.dirs against the log directories. */
+#include "broker/config/cordoned_dirs.h"
+
 #include "broker/config/broker_config.h"
 
 static size_t length_without_slashes(const char *path)

@@ -1,6 +1,5 @@
 /* Values, sources and synonyms of settings for DescribeConfigs and CreateTopics (KIP-226). */
 #include "broker/config/config_internal.h"
-#include "broker/config/subscription_config.h"
 
 static int8_t kafka_type(enum setting_type type)
 {

@@ -1,12 +1,13 @@
-/* Reads settings from environment variables, by the conventions of the apache/kafka container image
- * (KIP-975). Bitnami's prefix KAFKA_CFG_ is accepted too.
- * Source: the image's `configure` script, and KafkaDockerWrapper in Apache Kafka 4.4.0. */
+#include "broker/config/environment.h"
+
 #include <fnmatch.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 #include "broker/config/loader_internal.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
+#include "common/sasl/jaas.h"
 
 #define SECRETS_DIR "/etc/kafka/secrets"
 

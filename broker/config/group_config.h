@@ -61,16 +61,11 @@ struct streams_group_settings streams_group_settings_resolve(const struct broker
                                                              config_override_of override_of,
                                                              void *ctx, struct arena *arena);
 
-/* Validates one override. Returns the errors of topic_setting_check(). */
-enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
-                             struct err_text *text);
 /* Checks the constraints between one group's settings. Returns ERR_INVALID with a message. */
 enum err group_settings_check(const struct broker_settings *bs, config_override_of override_of,
                               void *ctx, struct err_text *text);
 /* Returns the value for groups without an override, or NULL if there is none. */
 const char *group_setting_default(const struct broker_settings *bs, const char *name);
-void group_configs_describe(const struct broker_settings *bs, config_override_of override_of,
-                            void *ctx, const struct config_visitor *visitor);
 
 /* Returns the static short name of a built-in assignor of `protocol`, given its short name or its
  * Java class. Returns NULL for any other name. */

@@ -1,6 +1,5 @@
 #include "broker/config/kerberos_rules.h"
 
-#include "broker/config/config_internal.h"
 #include "common/regex/java_regex.h"
 
 #define DIGITS "0123456789"

@@ -3,7 +3,10 @@
  * Apache Kafka 4.4.0 checks some settings only when it uses them, and some not at all. Such
  * mistakes stay unnoticed in working configurations, so they cause only a warning here. INI files,
  * arguments and dynamic configs are checked strictly. */
+#include "broker/config/leniency.h"
+
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 #include "broker/config/loader_internal.h"
 #include "broker/config/sasl_config.h"
 

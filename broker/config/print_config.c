@@ -1,4 +1,5 @@
-/* Generates the output of --print-config. */
+#include "broker/config/print_config.h"
+
 #include "broker/config/config_internal.h"
 #include "broker/config/memory_plan.h"
 

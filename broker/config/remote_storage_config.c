@@ -1,6 +1,7 @@
 #include "broker/config/remote_storage_config.h"
 
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 #include "broker/config/loader_internal.h"
 
 #define ROOT             "rsm.config.storage.root"

@@ -1,7 +1,7 @@
 #include "broker/config/resource_config.h"
 
 #include "broker/config/group_config.h"
-#include "broker/config/subscription_config.h"
+#include "broker/config/tiered_topic_config.h"
 
 enum { TOPIC = 2, CLIENT_METRICS = 16, GROUP = 32 };
 

@@ -1,6 +1,7 @@
 #include "broker/config/sasl_config.h"
 
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 #include "broker/config/kerberos_rules.h"
 
 static const char jaas_setting[] = "sasl.jaas.config";

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/config/broker_config.h"
+#include "common/sasl/kerberos_login.h"
 #include "common/sasl/mechanism.h"
 
 struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, const char *listener);

@@ -4,8 +4,11 @@
  * directories -> timeouts -> topic defaults. Each step uses the fields of the earlier ones.
  * Failure modes: after an error the settings may only be freed, or changed and checked again. */
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
+#include "broker/config/cordoned_dirs.h"
 #include "broker/config/memory_plan.h"
 #include "broker/config/metrics_config.h"
+#include "broker/config/tiered_topic_config.h"
 
 /* Prefixes the error message with the place where the setting was set (such as file and line) and
  * the setting's name. Always returns ERR_INVALID. */

@@ -30,10 +30,3 @@ bool subscription_settings_resolve(config_override_of override_of, void *ctx,
                                    struct subscription_settings *out);
 /* Validates the items of `match`. Returns ERR_INVALID with a message. */
 enum err subscription_match_check(struct setting_list match, struct err_text *text);
-
-/* These work like their counterparts for topics, but an interval outside its limits gives
- * ERR_OUT_OF_RANGE. They run on the event loop. */
-enum err subscription_setting_check(const struct broker_settings *bs, const char *name,
-                                    const char *value, struct err_text *text);
-void subscription_configs_describe(const struct broker_settings *bs, config_override_of override_of,
-                                   void *ctx, const struct config_visitor *visitor);

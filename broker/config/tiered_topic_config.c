@@ -1,3 +1,5 @@
+#include "broker/config/tiered_topic_config.h"
+
 #include "broker/config/broker_config.h"
 
 enum { NO_LIMIT = -1, SAME_AS_TOTAL = -2 };

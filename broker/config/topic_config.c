@@ -1,6 +1,7 @@
 /* Resolves a topic's effective settings. A topic-level override takes precedence over the
  * corresponding broker setting, which takes precedence over the built-in default. */
 #include "broker/config/config_internal.h"
+#include "broker/config/cordoned_dirs.h"
 #include "broker/config/memory_plan.h"
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };

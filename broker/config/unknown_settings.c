@@ -1,5 +1,7 @@
-/* Reports unknown names in the sources where Kafka tolerates them. */
-#include "broker/config/config_internal.h"
+#include "broker/config/unknown_settings.h"
+
+#include "broker/config/config_report.h"
+#include "broker/config/leniency.h"
 #include "broker/config/loader_internal.h"
 
 enum { TYPO_EDITS_MAX = 2 };

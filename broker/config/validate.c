@@ -3,11 +3,12 @@
  * tests/lint/checks_settings.py skips this file when it looks for the code that implements each
  * setting. */
 #include "broker/config/config_internal.h"
+#include "broker/config/config_report.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/subscription_config.h"
 #include "common/base/utf8.h"
-#include "common/sasl/secret_text.h"
 #include "common/providers/config_providers.h"
+#include "common/sasl/secret_text.h"
 
 /* Checks one PARTITION:BROKER entry of a throttled replicas list. */
 static bool is_replica(const char *item)

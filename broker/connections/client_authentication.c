@@ -7,10 +7,15 @@
  * then closed. Reading stops meanwhile, so pipelined requests are never executed. An unexpected
  * request, a request after the session's end, or a missed deadline closes the connection at once.
  */
-#include "broker/connections/client_connection.h"
+#include "broker/connections/client_authentication.h"
 
+#include "broker/config/sasl_config.h"
+#include "broker/connections/connection_limits.h"
+#include "broker/env/client_job.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/security/sasl_server.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum {
     AUTHENTICATION_TIMEOUT_MS = 30000,

@@ -3,8 +3,10 @@
 #include "broker/connections/client_backlog.h"
 
 #include "broker/api/fetch.h"
-#include "broker/memory/budget.h"
 #include "broker/connections/client_connection.h"
+#include "broker/connections/connection_limits.h"
+#include "broker/memory/budget.h"
+#include "common/wire/kafka_error.h"
 
 /* An early measurement requires growth by this part of a share, which bounds its cost. */
 enum { MEASURE_INTERVAL_MS = 1000, GROWTH_DIVISOR = 16 };

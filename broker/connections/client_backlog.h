@@ -11,6 +11,7 @@
 #pragma once
 
 #include "broker/api/api.h"
+#include "broker/memory/account.h"
 
 struct socket_server;
 struct conn;

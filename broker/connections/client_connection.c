@@ -8,15 +8,24 @@
  * connection. Only ApiVersions responds to an unknown version (KIP-511). Reading pauses while a
  * request waits for its turn, or while a connection has CONN_REQUESTS_MAX pending requests,
  * CONN_INPUT_MAX bytes of them, or more than CONN_OUTPUT_MAX bytes of unsent responses. */
+#include "broker/connections/client_connection.h"
+
 #include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
+#include "broker/connections/client_authentication.h"
+#include "broker/connections/connection_limits.h"
+#include "broker/connections/connection_rate.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
-#include "broker/connections/client_connection.h"
+#include "broker/env/offload.h"
+#include "broker/env/tls.h"
 #include "broker/memory/budget.h"
 #include "broker/share/share.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/request_response.h"
 
 enum {
     /* This many requests of an acks=0 producer, which has no limit of its own, can share a sync. */

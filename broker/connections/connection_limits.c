@@ -1,7 +1,11 @@
 #include "broker/connections/connection_limits.h"
 
 #include "broker/connections/client_connection.h"
+#include "broker/connections/host_limits.h"
 #include "broker/memory/budget.h"
+#include "broker/security/authorizer.h"
+#include "common/base/hash.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     NODE_RESERVE_DIVISOR = 8, /* An eighth of the connections is reserved for other nodes. */

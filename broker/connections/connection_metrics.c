@@ -1,3 +1,5 @@
+#include "broker/connections/connection_metrics.h"
+
 #include "broker/connections/client_connection.h"
 
 void connection_metrics_enqueue(struct conn *conn)

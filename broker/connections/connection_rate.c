@@ -5,8 +5,12 @@
  * Kafka leaves such connections in the kernel's queue, where one client's connections delay all
  * others. Here they wait after being accepted, so that an address with few of them can go first.
  * The principal is not known yet. */
-#include "broker/connections/client_connection.h"
+#include "broker/connections/connection_rate.h"
+
+#include "broker/connections/connection_limits.h"
+#include "broker/connections/socket_server.h"
 #include "broker/memory/budget.h"
+#include "common/wire/kafka_error.h"
 
 enum { MAX_DELAY_MS = 1000, RATE_DELAY_MAX_MS = 5000, WINDOW_MS = 1000, RESERVE_PERIOD_S = 10 };
 

@@ -2,7 +2,7 @@
  *
  * Failure modes: a name that cannot be resolved is logged and tried again. Until then, the host has
  * the limit of every other address. */
-#include "broker/connections/connection_limits.h"
+#include "broker/connections/host_limits.h"
 
 #include "broker/config/endpoints.h"
 #include "broker/env/http.h"

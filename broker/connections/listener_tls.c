@@ -1,7 +1,9 @@
 #include "broker/connections/listener_tls.h"
 
-#include "broker/security/tls_settings.h"
 #include "broker/connections/client_connection.h"
+#include "broker/connections/connection_limits.h"
+#include "broker/security/ssl_principal_mapper.h"
+#include "broker/security/tls_settings.h"
 
 static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_settings *settings,
                                                           const char *listener,

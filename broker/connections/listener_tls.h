@@ -2,8 +2,9 @@
  */
 #pragma once
 
-#include "broker/env/tls.h"
+#include "common/base/prelude.h"
 
+struct env;
 struct socket_server;
 struct broker_settings;
 struct conn;

@@ -1,8 +1,9 @@
 #include "broker/connections/network_offload.h"
 
 #include "broker/api/frame_inspectors.h"
+#include "broker/connections/socket_server.h"
+#include "broker/env/offload.h"
 #include "broker/memory/budget.h"
-#include "broker/connections/client_connection.h"
 
 /* On fewer cores, handing requests between threads costs more than it gains. */
 enum { CORES_FOR_THREADS_MIN = 3 };

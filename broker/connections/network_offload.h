@@ -1,7 +1,7 @@
 /* Applies num.network.threads: decides which connections may use network threads. */
 #pragma once
 
-#include "broker/env/offload.h"
+#include "broker/env/env.h"
 
 struct socket_server;
 struct node_listener;

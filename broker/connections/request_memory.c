@@ -1,8 +1,12 @@
 #include "broker/connections/request_memory.h"
 
+#include "broker/connections/client_authentication.h"
+#include "broker/connections/connection_limits.h"
 #include "broker/memory/budget.h"
-#include "broker/connections/client_connection.h"
+#include "common/base/hash.h"
 #include "common/wire/frame.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 enum {
     LARGE_REQUEST_BYTES = 8 << 20,

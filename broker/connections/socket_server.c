@@ -1,6 +1,8 @@
 #include "broker/connections/socket_server.h"
 
-#include "broker/connections/client_connection.h"
+#include "broker/connections/client_authentication.h"
+#include "broker/connections/host_limits.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/security/tls_settings.h"

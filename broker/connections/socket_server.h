@@ -2,6 +2,7 @@
  * SocketServer. */
 #pragma once
 
+#include "broker/config/broker_config.h"
 #include "broker/connections/client_backlog.h"
 #include "broker/env/warning_limit.h"
 #include "broker/security/client_quotas.h"

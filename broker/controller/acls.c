@@ -6,6 +6,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "common/acl/acl_index.h"
+#include "common/wire/kafka_error.h"
 
 #define NO_AUTHORIZER                                                                              \
     "the active controller has no authorizer; set authorizer.class.name on every node"

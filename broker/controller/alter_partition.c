@@ -17,6 +17,7 @@
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). */
 #include "broker/controller/broker_failover.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     VERSION_WITH_MEMBER_EPOCHS =

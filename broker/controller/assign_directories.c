@@ -11,6 +11,7 @@
  * controller accepts that assignment. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/kafka_error.h"
 
 typedef struct assign_replicas_to_dirs_request_directory requested_directory;
 typedef struct assign_replicas_to_dirs_request_topic requested_topic;

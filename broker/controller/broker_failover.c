@@ -17,6 +17,8 @@
  * remains. The next controller finds the expired session, or gets the request again. */
 #include "broker/controller/broker_failover.h"
 
+#include "broker/metadata/partitions_by_broker.h"
+
 enum { ELECTION_BUSY_RETRY_MS = 10 };
 enum { LOGGED_MAX = 1000 /* Further lines would be formatted only to be suppressed. */ };
 enum { SKIPS_PER_ITEM = 16 /* Passing over a partition is much cheaper than changing it. */ };

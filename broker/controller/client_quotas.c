@@ -7,6 +7,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
+#include "common/wire/kafka_error.h"
 
 struct alteration {
     const struct alter_client_quotas_request_entry *entry;

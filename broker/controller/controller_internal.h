@@ -14,12 +14,10 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/controller/evidence.h"
 #include "broker/env/audit.h"
-#include "broker/env/scheduler.h"
-#include "common/base/hash.h"
-#include "broker/metadata/copy_on_write_map.h"
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
+#include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
-#include "common/wire/kafka_error.h"
+#include "common/base/hash.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -592,3 +590,6 @@ HANDLERS(list_partition_reassignments);
  * THROTTLING_QUOTA_EXCEEDED with a message in `text`. */
 int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
                               struct err_text *text);
+
+/* Adds records that remove restore rows whose topic neither exists nor is held (restores.c). */
+void restores_prune(struct controller *controller, struct record_list *records);

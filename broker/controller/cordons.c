@@ -1,6 +1,7 @@
 #include "broker/controller/cordons.h"
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/stored_tables.h"
 
 static bool all_dirs_cordoned(const struct image_broker *broker)
 {

@@ -6,7 +6,8 @@
 #pragma once
 
 #include "broker/controller/disk_usage.h"
-#include "broker/metadata/stored_tables.h"
+
+struct record_list;
 
 /* Returns true if the broker is draining or drained, or all its online directories are cordoned. */
 bool cordons_exclude_broker(const struct image *image, const struct image_broker *broker);

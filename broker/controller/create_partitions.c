@@ -1,7 +1,9 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
-#include "broker/controller/policies.h"
 #include "broker/controller/cordons.h"
+#include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/stored_tables.h"
+#include "common/wire/kafka_error.h"
 
 bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
                            const int32_t *replicas, int32_t count, int32_t replication_factor,

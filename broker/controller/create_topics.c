@@ -2,6 +2,7 @@
  * in one batch. */
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
+#include "common/wire/kafka_error.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

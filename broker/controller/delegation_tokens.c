@@ -8,7 +8,8 @@
  * Failure modes: a rejected request changes nothing. No log line contains an HMAC. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/token_index.h"
-#include "common/sasl/scram.h"
+#include "common/sasl/delegation_token.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/principal_text.h"
 
 enum {

@@ -1,6 +1,7 @@
 /* DeleteTopics, by name (v1-5) or by name or id (v6). A topic that a request names more than once
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include "broker/controller/deleted_topics.h"
+#include "common/wire/kafka_error.h"
 
 struct requested_topic {
     struct wire_str name; /* null if the topic is specified by id */

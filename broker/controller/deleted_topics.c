@@ -16,8 +16,10 @@
 
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/topic_collisions.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     DEFAULT_RETENTION_MS = 24 * 3600 * 1000,

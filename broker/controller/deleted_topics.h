@@ -2,7 +2,6 @@
 #pragma once
 
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/held_topics.h"
 
 /* The rows that one request has added, and the number of topics that it has yet to delete. */
 struct hold_budget {
@@ -17,8 +16,6 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
                         struct record_list *records);
 /* Purges topics if the tables are nearly full, and starts the timer that purges expired ones. */
 void deleted_topics_review(struct controller *controller);
-/* Adds records that remove restore rows whose topic neither exists nor is held (restores.c). */
-void restores_prune(struct controller *controller, struct record_list *records);
 void deleted_topics_on_heartbeat(const struct controller *controller,
                                  const struct broker_heartbeat_request *request,
                                  struct record_list *records);

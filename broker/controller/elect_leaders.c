@@ -2,6 +2,8 @@
  * unclean election gives a leaderless partition its most complete live replica as the leader, and
  * may lose data. It first waits a few seconds for missing log positions (unclean_recovery.c). */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/partitions_by_broker.h"
+#include "common/wire/kafka_error.h"
 
 /* The ElectionType values of the protocol. */
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };

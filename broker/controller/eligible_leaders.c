@@ -38,6 +38,7 @@
  * Kafka clears all of a topic's ELRs whenever its min.insync.replicas changes (ClearElrRecord).
  * This controller clears only those whose high watermark can then advance. */
 #include "broker/controller/controller_internal.h"
+#include "common/wire/kafka_error.h"
 
 static const char feature[] = "eligible.leader.replicas.version";
 static const char min_isr_key[] = "min.insync.replicas";

@@ -1,6 +1,8 @@
 #include "broker/controller/group_config_limit.h"
 
+#include "broker/memory/budget.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/kafka_error.h"
 
 static bool needs_reserve(const struct group_config_limit *self)
 {

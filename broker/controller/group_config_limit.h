@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/controller/controller_internal.h"
-#include "broker/memory/budget.h"
+#include "broker/memory/shared_limits.h"
 
 /* Zeroed at the start of a request. */
 struct group_config_limit {

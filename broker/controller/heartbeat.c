@@ -7,6 +7,7 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
 #include "broker/controller/deleted_topics.h"
+#include "common/wire/kafka_error.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
 enum { LEAVING_RECHECK_MS = 100 };

@@ -5,6 +5,7 @@
  * for a follower is skipped until the next check. As in Kafka's KRaft controller, there is no
  * minimum imbalance threshold. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/partitions_by_broker.h"
 
 enum { SLICES_PER_BATCH = 2, NEXT_BATCH_DELAY_MS = 10 };
 

@@ -21,6 +21,7 @@
  * broker that returns with an empty disk does not lead. After an unclean election, a missing
  * directory of the new leader is replaced in the metadata. See also assign_directories.c. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
 
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)

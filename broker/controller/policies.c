@@ -1,6 +1,7 @@
 #include "broker/controller/policies.h"
 
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/kafka_error.h"
 
 enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64 };
 

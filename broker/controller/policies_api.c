@@ -5,6 +5,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/kafka_error.h"
 
 enum { RULES_PER_REQUEST_MAX = 1000, RULE_TEXT_BYTES_MAX = 249 };
 

@@ -1,5 +1,6 @@
 /* AllocateProducerIds (KIP-730) gives brokers unique blocks of 1000 producer ids. */
 #include "broker/controller/controller_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { PRODUCER_ID_BLOCK = 1000 };
 

@@ -11,6 +11,8 @@
  * - POLICY_VIOLATION: a tenant policy forbids the new replica count.
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
 #include "broker/controller/policies.h"
+#include "broker/metadata/partitions_by_broker.h"
+#include "common/wire/kafka_error.h"
 
 typedef struct alter_partition_reassignments_request_topic requested_topic;
 typedef struct alter_partition_reassignments_request_partition requested_partition;

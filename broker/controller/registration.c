@@ -1,6 +1,7 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
-#include "broker/controller/deleted_topics.h"
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/deleted_topics.h"
+#include "common/wire/kafka_error.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };

@@ -4,12 +4,14 @@
  * moves the topic to RESTORE_OFFSETS, and the leader of partition 0 then reports RESTORE_DONE.
  *
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
-#include "broker/metadata/restores.h"
-
-#include "broker/controller/deleted_topics.h"
+#include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/owned_moves.h"
+#include "broker/metadata/restores.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/restore.h"
 
 enum { PRUNED_ROWS_MAX = 10000 };
 

@@ -5,6 +5,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
 
 struct user_change {
     const char *user;

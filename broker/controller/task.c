@@ -10,8 +10,10 @@
  * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
  * after each slice. */
 #include "broker/controller/policies.h"
+#include "broker/env/scheduler.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/kafka_error.h"
 
 enum { ATOMIC_RECORDS_MAX = 2 * CONTROLLER_RECORDS_PER_CALL_MAX };
 

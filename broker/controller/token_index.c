@@ -1,6 +1,7 @@
 #include "broker/controller/token_index.h"
 
 #include "common/base/hash.h"
+#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 
 enum { DIGEST_BYTES = 32, BYTES_PER_WEIGHT = 512 };

@@ -7,6 +7,7 @@
  * upgrade type does not match the direction of the change; a metadata.version downgrade crosses a
  * record format change and could lose metadata; a level requires a newer metadata.version. */
 #include "broker/controller/broker_failover.h"
+#include "common/wire/kafka_error.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 enum { VERSION_WITH_TYPES = 1 };

@@ -5,6 +5,8 @@
  *
  * Failure modes: a cancelled job is released at once, unless a worker has it. Its CPU time is then
  * still charged to the client. */
+#include "broker/env/client_job.h"
+
 #include "broker/env/scheduler_internal.h"
 
 static void release_job(struct client_job *job)

@@ -7,6 +7,8 @@
  * Failure modes: the root is never created, so that a missing volume is an error and does not look
  * like missing objects. A deletion, also by another broker, may remove an empty directory that a
  * put is about to use; the put then creates it again. */
+#include "broker/env/directory_store.h"
+
 #include "broker/env/object_store.h"
 
 enum { CREATE_ATTEMPTS = 5, SYNC_INTERVAL_BYTES = 16 * OBJECT_READ_MAX_BYTES };

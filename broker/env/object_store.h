@@ -187,7 +187,3 @@ struct object_store_ops {
  * Returns ERR_TOO_LARGE if the listing is full. */
 enum err object_listing_add(struct object_listing *listing, const char *name, int64_t size,
                             struct err_text *text);
-
-/* Creates a store that keeps each object in the file ROOT/KEY, as the file system backend of
- * Aiven's plug-in does. It uses only env_fs. */
-struct object_store *directory_store_open(const char *root);

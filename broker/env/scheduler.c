@@ -3,6 +3,9 @@
  *
  * A round is the turns between two polls for I/O. While nobody waits and the round has time left, a
  * request starts in the callback that delivers it, and no queue is touched. */
+#include "broker/env/scheduler.h"
+
+#include "broker/env/client_job.h"
 #include "broker/env/scheduler_internal.h"
 
 enum {

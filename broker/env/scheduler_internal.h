@@ -70,6 +70,3 @@ struct scheduler {
     void (*drained)(void *ctx);
     void *drained_ctx;
 };
-
-/* Forgets that any job waits for a worker or runs on one, and releases the cancelled jobs. */
-void client_jobs_abandon(struct scheduler *scheduler);

@@ -11,9 +11,13 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/env/client_job.h"
 #include "broker/forwarding/envelope.h"
-#include "broker/rpc/node_client.h"
 #include "broker/forwarding/node_config_check.h"
+#include "broker/quorum/quorum.h"
+#include "broker/rpc/node_client.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 #include "common/wire/reflection.h"
 
 enum {

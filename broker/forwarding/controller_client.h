@@ -2,9 +2,9 @@
  * thread only. Source: KIP-590; Kafka's NodeToControllerChannelManager and ForwardingManager. */
 #pragma once
 
-#include "broker/controller/controller.h"
-#include "broker/quorum/quorum.h"
 #include "broker/rpc/broker_client.h"
+
+struct api_call;
 
 /* The owner zeroes the struct, and sets the fields up to `controller` before the first request. */
 struct controller_client {

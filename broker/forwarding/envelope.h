@@ -1,7 +1,11 @@
 /* Wraps a client request in an Envelope request, to forward it to a remote controller (KIP-590). */
 #pragma once
 
-#include "broker/api/api.h"
+#include "common/base/prelude.h"
+#include "common/wire/kafka_error.h"
+
+struct api_call;
+struct envelope_response;
 
 /* Builds the Envelope for call->client, which must be set. The result is allocated from `arena` and
  * points into the client's frame. */

@@ -3,6 +3,8 @@
  * The entries are printed as they are stored, even if the broker would reject the file. Each entry
  * of an offset or time index is also compared with the segment beside it. */
 #include "broker/inspect/dump_internal.h"
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/format.h"
 #include "broker/log/format/segment_checker.h"
 
 enum {

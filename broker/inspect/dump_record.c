@@ -9,6 +9,7 @@
 #include "common/sasl/scram.h"
 #include "common/wire/json.h"
 #include "common/wire/messages.h"
+#include "common/wire/record_iterator.h"
 
 #define REDACTED "(redacted)"
 

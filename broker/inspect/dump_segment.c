@@ -4,7 +4,9 @@
  * "isvalid: false" if it does not match its CRC. Other damage is reported by its size. In both
  * cases the output continues at the next intact batch, where Kafka's tool may stop. */
 #include "broker/inspect/dump_internal.h"
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_checker.h"
+#include "common/wire/record_iterator.h"
 
 enum { DECOMPRESSED_MAX_BYTES = 1 << 30, DAMAGED_BATCH_MAX_BYTES = 128 << 20 };
 

@@ -3,8 +3,10 @@
  * Invalid bytes are classified as recovery classifies them (broker/log/lifecycle/recover.c). Above
  * the checkpointed offsets they are an incomplete write, unless a single bit explains them. */
 #include "broker/inspect/verify_internal.h"
-#include "broker/log/cleaner/removal_state.h"
+#include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/derived_check.h"
+#include "broker/log/format/segment_checker.h"
 #include "broker/quorum/quorum.h"
 
 struct segment_file {

@@ -1,4 +1,7 @@
 /* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
+#include "broker/log/log.h"
+
+#include "broker/log/format/txn_overlap.h"
 #include "broker/log/log_internal.h"
 
 struct log_config log_config_default(void)

@@ -22,6 +22,7 @@
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
 #include "common/wire/compress.h"
+#include "common/wire/kafka_error.h"
 
 struct batch_cache;
 struct log_dir;
@@ -335,7 +336,7 @@ struct log_read {
      * too many files are open. In the last case it shortens the result to this size. */
     uint32_t copy_max_bytes;
     bool skip_batch_cache; /* The caller will probably discard the result, so avoid copying it. */
-    /* Omit what the log keeps only for replicas (cleaner/removal_state.h). The read may then
+    /* Omit what the log keeps only for replicas (cleaner/consumer_view.h). The read may then
      * advance `offset` past batches that it omits. */
     bool for_consumer;
     bool recheck; /* Check the batches in the file, even if they were appended a moment ago. */
@@ -451,6 +452,37 @@ void log_apply_retention(struct log *log, int64_t high_watermark);
  * work continues in the background. */
 void log_expire_producers(struct log *log);
 
+/* Returns the number of logs that are still opening, and that are loaded last because they were
+ * idle at the time of the crash. */
+int log_dir_count_idle_loads(const struct log_dir *dir);
+/* Loads the log before those that nothing waits for. Does nothing once it is open. */
+void log_prioritize_load(struct log *log);
+
+/* Returns false if the name of the partition's future directory would exceed 255 bytes. */
+bool log_move_name_fits(const char *topic, int32_t partition);
+
+/* A remnant is a partition directory that a move has left behind. It proves that the replica had a
+ * log in some other log directory. The values can be combined as a bit mask. */
+enum log_remnant {
+    LOG_REMNANT_FUTURE = 1,    /* an unfinished copy that was found at startup */
+    LOG_REMNANT_SET_ASIDE = 4, /* not from a move; only log_dir_take_set_aside finds it */
+    LOG_REMNANT_SOURCE = 2     /* the old files of a log that has moved to another directory */
+};
+
+/* Returns the kinds of remnant that the directory has for a partition, or 0. */
+int log_dir_remnants(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition);
+/* Deletes the partition's remnants in the background, or renames them to "-stray" if `keep_data`
+ * is set. */
+void log_dir_remove_remnants(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
+                             bool keep_data);
+/* Returns true while a crash could undo the removal of a remnant or of a cancelled copy. */
+bool log_dir_is_removing_remnants(const struct log_dir *dir);
+/* Deletes the remnants of all partitions for which `is_hosted` returns false. */
+void log_dir_prune_remnants(struct log_dir *dir,
+                            bool (*is_hosted)(void *ctx, const struct uuid *topic_id,
+                                              int32_t partition),
+                            void *ctx);
+
 /* Lists a log's producers over several callbacks. Event-loop thread only. */
 
 struct producer_list;
@@ -461,31 +493,3 @@ struct producer_list *producer_list_new(const struct log *log, size_t *count);
 /* Must be called at most `count` times. */
 struct log_producer producer_list_next(struct producer_list *list);
 void producer_list_free(struct producer_list *list); /* Accepts NULL. */
-
-/* Checks the result of a read again after its pages may have been reloaded from the disk. */
-
-/* Returns the validation that env_send() needs for the file range of a successful read.
- * `started_ms` is env_now_ms() at the call to log_read(). */
-struct env_validation log_read_validation(const struct log_read *read, int64_t started_ms);
-
-/* Returns ERR_CORRUPT unless `copy` consists of intact batches in offset order, of which the first
- * ends above `offset` and the last ends at `next_offset`. Any thread may call this. */
-enum err log_check_copy(const struct buf *copy, int64_t offset, int64_t next_offset,
-                        struct err_text *text);
-
-/* Counters for reporting the progress of startup and shutdown. Event-loop thread only. */
-
-struct log_load_progress {
-    size_t started;  /* Partition logs that existed on disk and have begun to load. */
-    size_t finished; /* Those that have loaded or failed. */
-    size_t failed;
-    int64_t recovered_bytes; /* Bytes that recovery has checked; it advances by whole segments. */
-};
-
-/* Adds the directory's counts since it was opened to *sum. */
-void log_dir_add_load_progress(const struct log_dir *dir, struct log_load_progress *sum);
-/* Returns the number of logs that are still opening, and that are loaded last because they were
- * idle at the time of the crash. */
-int log_dir_count_idle_loads(const struct log_dir *dir);
-/* Loads the log before those that nothing waits for. Does nothing once it is open. */
-void log_prioritize_load(struct log *log);

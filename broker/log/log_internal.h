@@ -9,7 +9,7 @@
 #pragma once
 
 #include "broker/log/read/batch_position_cache.h"
-#include "broker/log/cleaner/removal_state.h"
+#include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/trim/segment_roll_retention_policy.h"
 #include "broker/log/trim/set_aside.h"
@@ -408,3 +408,15 @@ void producer_expiry_cancel(struct log *log);
 /* Starts deleting the segments below the local log start offset, once the log start offset has been
  * checkpointed. */
 void retention_step(struct log *log);
+
+/* Takes the directory and all its logs offline until the broker restarts. */
+void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
+void dir_init_active_logs(struct log_dir *dir);
+/* Retries opening the logs that waited for a checkpoint write. */
+void dir_resume_opening(struct log_dir *dir);
+
+/* Moves the scrubber past a partition that is about to be removed from the table. */
+void scrubber_forget_entry(struct log_dir *dir, const struct dir_entry *entry);
+/* Stops the scrubber for good, and starts a job that saves its position. */
+void scrubber_stop(struct log_dir *dir);
+void scrubber_free(struct log_dir *dir);

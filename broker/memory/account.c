@@ -1,6 +1,7 @@
-#include "broker/memory/budget.h"
+#include "broker/memory/account.h"
 
 #include "broker/env/audit.h"
+#include "broker/memory/budget.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 

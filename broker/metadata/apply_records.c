@@ -1,6 +1,6 @@
 /* Parses metadata batches, buffers metadata transactions (KIP-868), and dispatches each record to
  * its handler. */
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
 #include "broker/metadata/image_internal.h"
 #include "common/base/crc32c.h"
 

@@ -1,6 +1,5 @@
 #include "broker/metadata/image.h"
 
-#include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"
 
 struct image *image_new(void)

@@ -1,5 +1,6 @@
 #include "broker/metadata/internal_topics.h"
 
+#include "broker/metadata/image.h"
 #include "common/base/utf8.h"
 
 /* The configs are those with which Kafka 4.4.0 creates the topics. */

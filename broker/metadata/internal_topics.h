@@ -1,8 +1,9 @@
 /* The table of Kafka's internal topics, which hold the state of the coordinators. */
 #pragma once
 
-#include "broker/metadata/image.h"
 #include "common/wire/wire.h"
+
+struct image;
 
 /* The values are the key types of FindCoordinator. */
 enum coordinator_type { COORDINATOR_GROUP, COORDINATOR_TRANSACTION, COORDINATOR_SHARE };

@@ -5,8 +5,10 @@
  * broker ids index other sets: -1 to -4 are the leaderless, reassigning, imbalanced and
  * non-empty-ELR partitions, and INT32_MIN + id are the partitions with that broker in the ELR.
  * Nodes are copy-on-write, like the rest of the image. */
+#include "broker/metadata/partitions_by_broker.h"
+
+#include "broker/metadata/image.h"
 #include "broker/metadata/image_internal.h"
-#include "broker/metadata/image_slices.h"
 
 enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4 };
 enum { CHUNK = 512, WORD_BITS = 64 };

@@ -3,6 +3,7 @@
 #include "broker/metadata/restores.h"
 
 #include "broker/metadata/owned_moves.h"
+#include "common/wire/restore.h"
 
 enum { RESTORE_ROW_MAX_BYTES = 12000 }; /* Two merged rows still fit a ConfigRecord. */
 

@@ -3,9 +3,9 @@
  * is purged. Threading is as in image.h. */
 #pragma once
 
-#include "broker/metadata/stored_tables.h"
 #include "common/wire/messages.h"
-#include "common/wire/restore.h"
+
+struct image;
 
 /* A key of STORED_CLUSTER. Brokers hand out no producer id below its decimal value. */
 #define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"

@@ -20,6 +20,7 @@
 #include "broker/env/audit.h"
 #include "broker/os/log_format.h"
 #include "broker/os/log_repeats.h"
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 
 enum {

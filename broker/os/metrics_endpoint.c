@@ -1,4 +1,6 @@
 /* The event loop's part of the metrics endpoint. */
+#include "broker/os/metrics_endpoint.h"
+
 #include "broker/os/metrics_http.h"
 #include "broker/os/os_internal.h"
 

@@ -6,7 +6,9 @@
 #pragma once
 
 #include "broker/metrics/samples.h"
-#include "broker/os/os.h"
+
+struct env_post;
+struct os;
 
 enum metrics_access { METRICS_ALLOWED, METRICS_NEEDS_PASSWORD, METRICS_NEEDS_CERTIFICATE };
 

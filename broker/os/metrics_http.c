@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "broker/os/metrics_tls.h"
+#include "broker/os/os_internal.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */

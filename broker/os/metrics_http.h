@@ -3,6 +3,7 @@
 
 #include "broker/os/metrics_endpoint.h"
 
+struct env;
 struct os_tls_context;
 
 /* On failure, returns NULL and sets `text`. */

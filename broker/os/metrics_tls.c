@@ -4,6 +4,8 @@
 
 #include <unistd.h>
 
+#include "broker/os/os_internal.h"
+
 enum { RECORD_BYTES = 16 << 10, RECORDS_PER_RUN = 16, ACCEPT_RETRY_MS = 100 };
 
 struct relay_buffer {

@@ -6,7 +6,9 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "broker/os/os_internal.h"
+#include "common/base/list.h"
+
+struct os_tls_context;
 
 enum { METRICS_TLS_RELAYS_MAX = 40, METRICS_TLS_POLL_FDS = 1 + 2 * METRICS_TLS_RELAYS_MAX };
 

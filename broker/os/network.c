@@ -2,6 +2,7 @@
  *
  * A connection handle is a table index plus a generation, which is incremented when the connection
  * closes. A call with a stale handle has no effect. */
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 
 _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,

@@ -8,6 +8,7 @@
  * intervals, so that the owner can enforce its timeouts. */
 #include "broker/os/network_thread.h"
 
+#include "broker/os/mailbox.h"
 #include "common/wire/frame.h"
 
 enum {

@@ -15,7 +15,6 @@
 #pragma once
 
 #include "broker/os/loop_load.h"
-#include "broker/os/mailbox.h"
 #include "broker/os/os_internal.h"
 
 /* The state that all network threads have in common. */

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "broker/metrics/samples.h"
+#include "broker/os/mailbox.h"
 #include "broker/os/network_thread.h"
 #include "common/wire/frame.h"
 

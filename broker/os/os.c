@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/env/directory_store.h"
 #include "broker/env/scheduler.h"
 #include "broker/os/buf_pool.h"
 #include "broker/os/log_output.h"

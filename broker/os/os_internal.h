@@ -10,7 +10,6 @@
 #include "broker/env/offload.h"
 #include "broker/env/tls.h"
 #include "broker/metrics/timing.h"
-#include "broker/os/os.h"
 #include "common/net/net.h"
 #include "common/net/tls.h"
 

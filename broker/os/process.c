@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "broker/os/log_output.h"
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 
 const char *os_host_name(void)

@@ -6,6 +6,7 @@
  */
 #include "broker/metrics/samples.h"
 #include "broker/os/os_internal.h"
+#include "common/net/tls_socks_handshake.h"
 
 enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };
 

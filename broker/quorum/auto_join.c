@@ -6,7 +6,12 @@
  *
  * At kraft.version 0 a voter sends UpdateRaftVoter once to each new leader, which needs it to
  * upgrade the version. The request is not retried if the leader does not support it. */
+#include "broker/quorum/auto_join.h"
+
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
+#include "common/wire/kafka_error.h"
 
 static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 {

@@ -1,6 +1,6 @@
-/* Writes the snapshot from which a quorum starts. The bootstrap snapshot ends at offset 0 and lists
- * a new cluster's initial voters (KIP-853, Kafka's Formatter). The first leader copies these voters
- * into the log. */
+#include "broker/quorum/bootstrap_snapshot.h"
+
+#include "broker/quorum/offline.h"
 #include "broker/quorum/snapshot.h"
 
 enum err quorum_create_snapshot(struct env_fs *fs, const char *dir, struct quorum_log_position end,

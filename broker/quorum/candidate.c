@@ -1,6 +1,8 @@
 /* The prospective and candidate roles: requests and counts pre-votes and votes (KIP-595,
  * KIP-996). */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 void quorum_reset_ballots(struct quorum *quorum)
 {

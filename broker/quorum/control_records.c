@@ -1,6 +1,8 @@
 /* Adds KRaft control records to record batches, for the log and for snapshots (KIP-595, KIP-853).
  */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
 
 enum { LEADER_CHANGE_VERSION = 0 };
 

@@ -15,6 +15,7 @@
  * and logs the remedy periodically. */
 #include "broker/log/write/metadata_headers.h"
 #include "broker/quorum/snapshot.h"
+#include "broker/quorum/voter_recovery.h"
 
 const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset)
 {

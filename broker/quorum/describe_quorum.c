@@ -1,6 +1,8 @@
 /* Builds the DescribeQuorum response from the leader's replica state (KIP-595, KIP-836,
  * KIP-853). */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 typedef struct describe_quorum_response_partition described_partition;
 

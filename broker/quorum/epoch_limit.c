@@ -9,6 +9,7 @@
  *   - A node starts with a larger allowance than the nodes that have a leader can keep.
  *   - The allowance has no upper limit while the node has no leader, so a node that is behind
  *     catches up in the end. An observer that is too far ahead needs an operator. */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 
 enum {

@@ -7,7 +7,10 @@
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
  * node fails instead. */
 #include "broker/metrics/counters.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_history.h"
+#include "common/wire/kafka_error.h"
 
 bool quorum_follows(const struct quorum *quorum, int32_t id)
 {

@@ -12,7 +12,9 @@
  * waits for the snapshot that replaces them.
  *
  * A request that repairs damage (repair_fetch.c) is served in any role, and never waits. */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 int64_t quorum_leader_watermark(const struct quorum *quorum)
 {

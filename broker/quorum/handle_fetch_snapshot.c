@@ -4,7 +4,9 @@
  * The whole file is checked before its first range is sent. A replica that receives a damaged range
  * all the same starts again, which repeats the check. */
 
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/snapshot.h"
+#include "common/wire/kafka_error.h"
 
 struct read_job {
     struct quorum_task task;

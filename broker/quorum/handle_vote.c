@@ -1,5 +1,8 @@
 /* Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests (KIP-595, KIP-853, KIP-996). */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
+#include "common/wire/kafka_error.h"
 
 /* True if the request names __cluster_metadata-0 and no other partition. */
 #define IS_METADATA_PARTITION(request)                                                             \

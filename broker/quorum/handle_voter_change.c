@@ -10,7 +10,13 @@
  * committed nothing in its epoch, the new voter is unreachable or lagging, a removal would leave no
  * live majority, or the record does not commit in time. NOT_LEADER_OR_FOLLOWER is returned if the
  * leader resigns. In the last two cases the change may still commit. */
+#include "broker/quorum/handle_voter_change.h"
+
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_history.h"
+#include "broker/quorum/voter_set.h"
+#include "common/wire/kafka_error.h"
 
 enum { CAUGHT_UP_MS = 3600000 };
 static const char feature_name[] = "kraft.version";

@@ -1,6 +1,8 @@
-/* Upgrades kraft.version from 0 to 1 (KIP-853, Kafka's KRaftVersionUpgrade). The leader writes the
- * static voters to the log, with the directory IDs and listeners that they reported. */
+#include "broker/quorum/kraft_version.h"
+
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
+#include "common/wire/kafka_error.h"
 
 void quorum_upgrade_begin(struct quorum *quorum)
 {

@@ -1,7 +1,11 @@
 /* The leader role: appends records, advances the high watermark, and sends BeginQuorumEpoch and
  * EndQuorumEpoch. */
 #include "broker/metrics/counters.h"
+#include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_history.h"
+#include "broker/quorum/voter_set.h"
 
 /* Appends the batch to the metadata log and frees the batch builder. The batch is also cached, so
  * that it need not be read back when it commits. */

@@ -4,7 +4,9 @@
  * The timeouts are never shorter than Kafka's. These rules keep them from expiring for a cause on
  * this node or on a follower's disk, and keep an unresponsive leader from delaying its own
  * replacement. */
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 void quorum_set_min_timeout(struct quorum *quorum, int32_t timeout_ms)
 {

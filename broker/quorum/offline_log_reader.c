@@ -1,8 +1,10 @@
 /* Reads the metadata records of the newest snapshot and the log segments directly from disk,
  * without modifying any file. This allows the metadata to be checked before the quorum starts. */
 #include "broker/log/read/offline_reader.h"
-
+#include "broker/quorum/offline.h"
 #include "broker/quorum/snapshot.h"
+#include "broker/quorum/voter_history.h"
+#include "common/wire/record_iterator.h"
 
 struct inspection {
     quorum_inspect_fn *visit;

@@ -1,5 +1,9 @@
 /* Sends requests, at most one in flight per peer, and dispatches their responses. */
+#include "broker/quorum/auto_join.h"
+#include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer)
 {

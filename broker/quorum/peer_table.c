@@ -1,6 +1,7 @@
-/* The table of nodes that this node can send requests to. Entries never move, so a pointer to a
- * peer stays valid while the peer is in use. */
+#include "broker/quorum/peer_table.h"
+
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
 
 int32_t quorum_next_voter(const struct quorum *quorum, int32_t after)
 {

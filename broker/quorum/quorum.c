@@ -1,7 +1,11 @@
 /* Opens, closes and frees the quorum, and implements its accessors. */
 #include "broker/quorum/quorum.h"
 
+#include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_history.h"
+#include "common/wire/kafka_error.h"
 
 struct uuid quorum_topic_id(void)
 {

@@ -9,9 +9,10 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/quorum/state_types.h"
+#include "common/base/assert.h"
 #include "common/base/logger_limit.h"
+#include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
 /* The allowance for increases of the epoch by other nodes (epoch_limit.c). */
@@ -387,5 +388,3 @@ void quorum_batch_add_leader_change(struct batch_builder *batch, int64_t timesta
 /* Adds a VotersRecord, preceded by a KRaftVersionRecord unless `version` is 0. */
 void quorum_batch_add_voters(struct batch_builder *batch, int64_t timestamp_ms, int16_t version,
                              const struct quorum_voter_set *voters);
-
-#include "broker/quorum/voter_set.h"

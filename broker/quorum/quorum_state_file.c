@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "broker/log/dir/held_logs.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
 

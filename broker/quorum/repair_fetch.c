@@ -11,6 +11,7 @@
  * Safety: an offset and an epoch identify a batch and all earlier batches on every node (Raft's log
  * matching property), so the peer need not lead. Snapshots hold only committed records. */
 #include "broker/quorum/snapshot.h"
+#include "common/wire/kafka_error.h"
 
 enum { ATTEMPTS_PER_SNAPSHOT_REQUEST = 4, FOLLOWER_RETRY_MS = 100 };
 

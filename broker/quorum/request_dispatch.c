@@ -1,6 +1,8 @@
 /* Dispatches inbound requests to their handlers, and delivers each response in a deferred
  * callback. */
+#include "broker/quorum/handle_voter_change.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id)
 {

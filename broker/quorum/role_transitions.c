@@ -14,7 +14,11 @@
  * next leader either commits or truncates its uncommitted records. A higher epoch ends any role. If
  * the log or quorum-state fails, the node leaves the quorum and reports the error once. */
 #include "broker/metrics/counters.h"
+#include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/kraft_version.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/kafka_error.h"
 
 bool quorum_has_remote_voters(const struct quorum *quorum)
 {

@@ -9,6 +9,7 @@
  * change abandons the download. After a crash, startup deletes a ".part" file, or installs a
  * complete snapshot that is ahead of the log. */
 #include "broker/quorum/snapshot.h"
+#include "common/wire/kafka_error.h"
 
 enum { DROPPED_RETRY_MS = 1000, NOT_FOUND_RETRY_MS = 200 };
 

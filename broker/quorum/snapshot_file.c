@@ -5,6 +5,7 @@
  * batches with offsets from 0, starting with a SnapshotHeader and ending with a SnapshotFooter. An
  * incomplete file has the suffix ".part". */
 #include "broker/quorum/snapshot.h"
+#include "common/wire/record_iterator.h"
 
 enum { HEADER_READ_BYTES = 1024 };
 

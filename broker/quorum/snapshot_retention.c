@@ -10,6 +10,8 @@
  * may have to advance it again. If no intact snapshot covers the deleted log prefix, the node has a
  * gap (damage.c). */
 #include "broker/quorum/snapshot.h"
+#include "broker/quorum/voter_history.h"
+#include "broker/quorum/voter_recovery.h"
 
 enum { RETENTION_CHECK_MS = 60000 };
 

@@ -9,6 +9,7 @@
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
 #include "broker/log/dir/held_logs.h"
 #include "broker/quorum/snapshot.h"
+#include "broker/quorum/voter_history.h"
 
 enum {
     FULL_RETRY_MS = 60000,

@@ -1,5 +1,8 @@
 /* Drives the state machine. After every request, response, fsync or timeout, quorum_poll() sends
  * the requests that the current role needs and re-arms the timer. */
+#include "broker/quorum/auto_join.h"
+#include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 
 static void follower_timed_out(struct quorum *quorum)

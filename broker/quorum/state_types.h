@@ -4,6 +4,7 @@
 
 #include "broker/env/audit.h"
 #include "broker/env/worker_task.h"
+#include "broker/log/log.h"
 #include "broker/quorum/quorum.h"
 
 enum {

@@ -6,7 +6,12 @@
  * Failure modes: truncating a record restores the previous set. Installing a snapshot replaces the
  * history. An unsupported record is fatal, because a node with the wrong voter set could count a
  * false majority. */
+#include "broker/quorum/voter_history.h"
+
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_set.h"
+#include "common/wire/record_iterator.h"
 
 void quorum_history_clear(struct quorum_history *history)
 {

@@ -1,6 +1,7 @@
-/* Rebuilds the voter history at startup by scanning the log after the newest snapshot. Uncommitted
- * records take effect too. A damaged range is skipped, and scanned once it has been repaired. */
+#include "broker/quorum/voter_recovery.h"
+
 #include "broker/quorum/quorum_internal.h"
+#include "broker/quorum/voter_history.h"
 
 enum { SCAN_BYTES = 1 << 20 };
 

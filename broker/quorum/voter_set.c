@@ -1,5 +1,7 @@
 /* Voter set operations, and the encoding of KRaftVersionRecord and VotersRecord (KIP-853, Kafka's
  * VoterSet). */
+#include "broker/quorum/voter_set.h"
+
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/utf8.h"
 

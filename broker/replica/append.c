@@ -1,5 +1,9 @@
 /* Leader appends, and the list of appends that wait for their acknowledgement. */
+#include "broker/metrics/counters.h"
+#include "broker/replica/disk_full_handoff.h"
+#include "broker/replica/peer_contact.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 static bool reject_append(struct replica_append *append, int16_t error, const char *message)
 {

@@ -21,7 +21,14 @@
  * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
 #include "broker/replica/compaction.h"
 
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/min_isr.h"
+#include "broker/replica/fetcher.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
+#include "broker/replica/repair.h"
 #include "broker/replica/replica_internal.h"
 
 /* In-sync replicas often compact a little later than the leader, which deserves no warning. */

@@ -1,7 +1,6 @@
 /* The exchange of compaction progress between the replicas of a partition (see compaction.c). */
 #pragma once
 
-#include "broker/log/cleaner/removal.h"
 #include "broker/replica/replica.h"
 #include "common/wire/messages.h"
 

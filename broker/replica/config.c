@@ -1,4 +1,5 @@
 /* Applies topic configs to replicas and supplies the default replication configs. */
+#include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
 
 void config_cache_free(struct config_cache *cache)

@@ -5,6 +5,7 @@
  * checkpointed it, which Kafka does not wait for. An offline replica receives the offset when it
  * fetches again. */
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 int16_t replica_delete_records(struct replica *replica, int64_t *offset)
 {

@@ -13,7 +13,10 @@
  *   a later open verifies every batch, or restarts empty after an unclean election.
  * - A replica that may be in an offline directory is not recreated elsewhere, because the
  *   controller would mistake the empty log for the original. */
-#include "broker/log/move/log_move.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/replica/leader_recovery.h"
 
 enum { PREFERENCES_MAX = 100000, PARTITION_SUFFIX_BYTES = sizeof "-2147483647" };

@@ -13,6 +13,7 @@
  * startup, whether from Kafka or from Barnabas, is deleted and its move starts again. */
 #include "broker/log/move/log_move.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     POLL_MS = 100,

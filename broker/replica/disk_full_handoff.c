@@ -8,7 +8,12 @@
  * Failure modes: the search stops if local space is freed. A follower that does not respond is
  * skipped. If no follower has space, leadership stays and the search repeats with backoff. The same
  * happens with an Apache Kafka controller, which rejects an ISR without the leader. */
+#include "broker/replica/disk_full_handoff.h"
+
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     /* The wait before leadership is handed off, which gives retention a chance to free disk

@@ -23,7 +23,15 @@
  * - A failing partition leaves the session until its backoff ends.
  * - A partition whose write takes more than a second leaves the session until it has finished.
  * - Response data is ignored for partitions that left or rejoined after the request was sent. */
+#include "broker/replica/fetcher.h"
+
+#include "broker/metrics/counters.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/peer_contact.h"
+#include "broker/replica/repair.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 /* Fetch v15 has topic IDs and the broker epoch (KIP-903). v18 adds the follower's high watermark
  * (KIP-1166). */

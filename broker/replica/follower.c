@@ -15,8 +15,19 @@
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower.h"
 
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metrics/counters.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/disk_full_handoff.h"
+#include "broker/replica/fetcher.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/move_throttle.h"
+#include "broker/replica/tiered_follower.h"
+#include "broker/tier/follower_state.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/legacy_message.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */

@@ -1,8 +1,12 @@
-/* What follower.c and tiered_follower.c share. Private to the replica module. */
+/* Truncates and appends to one partition as its leader's Fetch responses direct. Private to the
+ * replica module. */
 #pragma once
 
-#include "broker/replica/replica_internal.h"
-#include "broker/tier/follower_state.h"
+#include "broker/log/log.h"
+#include "broker/log/trim/tiering.h"
+#include "broker/rpc/rpc.h"
+
+struct fetch_response_partition;
 
 /* Special ListOffsets timestamps. */
 enum { LATEST = -1, EARLIEST = -2, EARLIEST_LOCAL = -4, LATEST_TIERED = -5 };
@@ -36,7 +40,66 @@ void follower_probe_end(struct replica *replica);
 /* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
 void follower_back_off(struct replica *replica, const char *reason);
 
-/* Starts a probe that restarts the log after a remote segment, if the Fetch response calls for one.
- * Returns false if the response is to be handled as usual. */
-bool tiered_follower_intercept(struct replica *replica,
-                               const struct fetch_response_partition *part);
+struct following {
+    struct replica *replica;
+    struct fetcher *fetcher;
+    int32_t source; /* The broker to fetch from: the leader, except during leader recovery. */
+    /* The offset from which the source lacks this replica's committed records, or -1. */
+    int64_t conflict_offset;
+    bool behind;            /* The replica is far behind and uses the catch-up fetcher. */
+    bool has_caught_up;     /* The log has reached the high watermark of a response. */
+    struct list node;       /* Entry in the fetcher's list of partitions. */
+    struct heap_node delay; /* Entry in the fetcher's heap of partitions that are not ready. */
+    /* Entry in the fetcher's list of changed or of joining partitions. */
+    struct list pending;
+    /* True if the partition is in the leader's fetch session, with the fetch position in
+     * `last_sent`. */
+    bool in_session;
+    bool must_rejoin; /* A response for the partition was discarded. */
+    struct {
+        int64_t offset;
+        int64_t log_start;
+        int64_t clean_offset;
+        bool needs_copy;
+        bool is_damaged;
+        int32_t leader_epoch;
+        int32_t last_epoch;
+    } last_sent;
+    int64_t retry_at_ms; /* The earliest time of the next fetch. */
+    int32_t failures;    /* Consecutive fetch failures. */
+    bool writing;        /* Fetched records are still being written or fsynced. */
+    bool write_overdue;  /* The fetcher has stopped waiting for that write. */
+    bool tried_to_skip;  /* The follower has looked for remote records that it need not copy. */
+    /* After an oversized response, the replica uses the catch-up fetcher until this time. */
+    int64_t isolated_until_ms;
+    /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
+     * response. */
+    int64_t leader_high_watermark;
+    /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
+     * response. */
+    int64_t leader_log_start;
+    /* The leader's removed offset when this log last was a valid start for copying its log. */
+    int64_t accepted_removed_offset;
+    struct probe *probe; /* The lookup in progress, or NULL. */
+};
+
+/* Starts fetching from broker `source`, unless it is -1. The replica must be online. */
+void follower_start(struct replica *replica, int32_t source);
+/* Stops fetching. Does nothing if the replica is not following a leader. */
+void follower_stop(struct replica *replica);
+/* Lets the fetcher continue without this partition until its pending writes have finished. */
+void follower_stop_awaiting_write(struct replica *replica);
+/* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
+void follower_advance(struct replica *replica);
+/* Returns the bytes per second at which a self-healing move copies this replica, or 0 if it is not
+ * limited. The limit ends once the replica has caught up, because producers then wait for it. */
+int64_t follower_move_rate(const struct replica *replica);
+/* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full
+ * after a leadership handoff. */
+void follower_maybe_pause(struct replica *replica, int64_t now_ms);
+/* Returns true if the partition can be fetched: no write, offset lookup or backoff is pending. */
+bool follower_ready(const struct replica *replica, int64_t now_ms);
+/* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns true
+ * if records were appended. */
+bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
+                              struct buf *frame);

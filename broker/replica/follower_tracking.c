@@ -10,8 +10,15 @@
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
  * Replica.updateFetchStateOrThrow). */
+#include "broker/replica/follower_tracking.h"
+
 #include "broker/log/repair/damage.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/full_follower_detection.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/move_throttle.h"
+#include "common/wire/kafka_error.h"
 
 static const int64_t long_ago_ms = INT64_MIN / 2;
 

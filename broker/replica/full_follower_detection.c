@@ -8,7 +8,13 @@
  *
  * Failure modes: if the query fails or is not authorized, replica.lag.time.max.ms applies. A new
  * leader has to detect the full disk again. */
+#include "broker/replica/full_follower_detection.h"
+
+#include "broker/replica/disk_full_handoff.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { CHECK_INTERVAL_MS = 1000, STALLED_MS = 1000 };
 

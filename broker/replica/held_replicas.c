@@ -1,5 +1,7 @@
 #include "broker/replica/held_replicas.h"
 
+#include "broker/log/dir/held_logs.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
 
 static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,

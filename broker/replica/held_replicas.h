@@ -1,9 +1,13 @@
 /* The replicas of deleted topics whose data is held (metadata/held_topics.h). */
 #pragma once
 
-#include "broker/log/dir/held_logs.h"
-#include "broker/metadata/held_topics.h"
-#include "broker/replica/replica.h"
+#include "common/base/prelude.h"
+
+struct broker_heartbeat_request;
+struct log_dir;
+struct replica;
+struct replica_manager;
+struct uuid;
 
 /* Checks the next few held topics, and lists the replicas that this broker should have but lacks.
  */

@@ -1,6 +1,7 @@
 #include "broker/replica/hung_disks.h"
 
 #include "broker/log/dir/dir_statistics.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 
 /* A batch stays queued after its request has timed out and released its memory charge, so the

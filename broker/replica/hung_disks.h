@@ -2,8 +2,10 @@
  * server decides which directories are hung (broker/server/hung_disks.c). Event loop only. */
 #pragma once
 
-#include "broker/replica/replica.h"
 #include "common/wire/messages.h"
+
+struct log_dir;
+struct replica_manager;
 
 /* A replica that had records to store, and how far it had stored them. Zero-initialize it. */
 struct pending_write {

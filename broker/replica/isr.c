@@ -13,8 +13,15 @@
  * Failure modes: if a member is ineligible, the leader returns to the committed ISR. If the
  * leader's epochs are stale, it waits for metadata. Other failures are retried, which is safe
  * because the partition epoch prevents a change from being applied twice. */
+#include "broker/replica/isr.h"
+
 #include "broker/log/repair/damage.h"
+#include "broker/metrics/counters.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/fetcher.h"
+#include "broker/replica/follower_tracking.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
 /* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the

@@ -23,6 +23,11 @@
  * - An unclean election accepts the loss of records, so its leader does not recover. */
 #include "broker/replica/leader_recovery.h"
 
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/isr.h"
+#include "broker/replica/log_position_query.h"
+
 enum { CHECK_WAITING_MS = 50, CHECK_LEADING_MS = 500, COPY_STALL_MS = 5000 };
 enum { REPORT_DELAY_MS = 2000, REPORT_INTERVAL_MS = 10000 };
 /* A replica that is recovering its log will answer, so it gets this many timeouts. */

@@ -2,6 +2,7 @@
  * other replicas before it leads. leader_recovery.c decides, and log_position_query.c asks. */
 #pragma once
 
+#include "broker/replica/log_position.h"
 #include "broker/replica/replica_internal.h"
 
 enum peer_state {
@@ -55,10 +56,3 @@ void leader_recoveries_init(struct replica_manager *manager);
 void leader_recoveries_stop(struct replica_manager *manager);
 /* Re-evaluates all recoveries soon. */
 void leader_recoveries_wake(struct replica_manager *manager);
-
-/* Returns the leader epoch of the last written record, or -1 if the log has none. */
-int32_t log_position_last_epoch(const struct log *log);
-/* Asks broker `id` for the position of each log that a recovery lacks. Does nothing while an
- * earlier request to that broker is in flight or has just ended. */
-void log_position_query_send(struct replica_manager *manager, int32_t id);
-void log_position_queries_stop(struct replica_manager *manager);

@@ -6,8 +6,12 @@
  * Failure modes: a failed request is repeated for as long as a recovery needs it. Apache Kafka
  * ignores the field and returns NOT_LEADER_OR_FOLLOWER, which counts as an empty log. A response is
  * ignored if the leader epoch or the leader's log has changed since the request. */
+#include "broker/replica/log_position_query.h"
+
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/log_position.h"
+#include "common/wire/kafka_error.h"
 
 enum { QUERY_VERSION = 4 /* the first version with tagged fields */ };
 enum { QUERY_TIMEOUT_MS = 5000, QUERY_INTERVAL_MS = 50 };

@@ -2,7 +2,10 @@
  *
  * A replica that an update has not reached yet still sees the previous image. It behaves as on a
  * broker whose metadata lags, so every replica's state matches the metadata that it reads. */
+#include "broker/metadata/held_topics.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum change_kind { CHANGE_DELETE, CHANGE_CONFIG, CHANGE_PARTITION };
 

@@ -1,6 +1,7 @@
-#include "broker/replica/replica_internal.h"
+#include "broker/replica/move_throttle.h"
 
 #include "broker/metadata/owned_moves.h"
+#include "broker/replica/replica_internal.h"
 
 enum {
     BURST_MS = 250,    /* A bucket makes up for this much idle time, such as between two moves. */

@@ -18,6 +18,11 @@
  *
  * Private tags mark a probe and its response. Nothing here applies to a broker that sends neither,
  * such as Apache Kafka. */
+#include "broker/replica/peer_contact.h"
+
+#include "broker/replica/fetcher.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 
 enum {

@@ -6,8 +6,11 @@
  * OFFSET_OUT_OF_RANGE would make consumers skip them. */
 #include "broker/replica/read.h"
 
+#include "broker/env/scheduler.h"
+#include "broker/log/format/txn_overlap.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
+#include "common/wire/kafka_error.h"
 
 /* The state of a lookup in a tiered replica. */
 struct remote_lookup {

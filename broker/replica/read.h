@@ -4,8 +4,10 @@
  * Source: KIP-405; Kafka's ReplicaManager.readFromLog and UnifiedLog.fetchOffsetByTimestamp. */
 #pragma once
 
-#include "broker/replica/replica.h"
+#include "broker/log/log.h"
 #include "broker/tier/reader/remote_reader.h"
+
+struct replica;
 
 /* The caller owns the struct, and must not move it until the read completes or is cancelled. */
 struct replica_read {

@@ -12,11 +12,18 @@
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
  * no available source if a replica did not respond, and is tried again every few seconds. A log
  * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
+#include "broker/replica/repair.h"
+
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     DEBUGGING_CONSUMER_ID = -2,

@@ -412,23 +412,19 @@ void replica_watch(struct replica *replica, struct replica_watch *watch);
 /* Cancels a watch. If it was never registered, `node` must have been set up with list_init. */
 void replica_watch_cancel(struct replica_watch *watch);
 
-/* What a follower tells a recovering leader about its log (see leader_recovery.c). */
-
-struct log_position {
-    int32_t last_epoch; /* The leader epoch of the last record, or -1 if there is none. */
-    int64_t end_offset;
-    int64_t high_watermark;
-    /* The largest epoch up to that of the leader's last record, and the offset at which it ends in
-     * the follower's log (KIP-279). Both are -1 if undefined. */
-    int32_t shared_epoch;
-    int64_t shared_end_offset;
+struct replica_backup {
+    bool is_enabled;   /* The topic is tiered, or has a target. */
+    int64_t target_ms; /* -1 without one. */
+    struct backup_status status;
+    struct tier_failure failure;
 };
 
-/* Describes the log to the leader of `current_leader_epoch`, whose last record has `last_epoch`.
- * `replica` is NULL if this broker does not host the partition yet.
- *
- * Returns a Kafka error code: UNKNOWN_LEADER_EPOCH or FENCED_LEADER_EPOCH if the two brokers'
- * metadata differs, REPLICA_NOT_AVAILABLE while the log is opening, and KAFKA_STORAGE_ERROR if it
- * is offline. It never returns NOT_LEADER_OR_FOLLOWER, which is Apache Kafka's answer. */
-int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
-                             int32_t last_epoch, struct log_position *position);
+/* Describes the backup of an online leader. */
+struct replica_backup replica_backup(const struct replica *replica);
+
+/* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
+extern const char replica_tiering_disabled_message[];
+
+/* Returns true if the replica is a leader that serves nothing, because its log is empty and a
+ * stopped broker may have records. */
+bool replica_awaits_stopped_broker(const struct replica *replica);

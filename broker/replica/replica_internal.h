@@ -1,68 +1,23 @@
-/* Private declarations of the replica module. */
+/* Private declarations of the replica module.
+ *
+ * On the leader, follower_tracking.c tracks each follower's progress and isr.c maintains the ISR.
+ * On a follower, follower.c truncates and appends to one partition, and fetcher.c batches the
+ * partitions of each leader into Fetch requests. */
 #pragma once
 
-#include "broker/metrics/counters.h"
-#include "broker/replica/compaction.h"
-#include "broker/replica/held_replicas.h"
-#include "broker/replica/replication.h"
+#include "broker/replica/disk_full_handoff.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/full_follower_detection.h"
+#include "broker/replica/isr.h"
+#include "broker/replica/move_throttle.h"
+#include "broker/replica/peer_contact.h"
+#include "broker/replica/repair.h"
+#include "broker/replica/replica.h"
+#include "broker/replica/scan.h"
 #include "broker/replica/statistics.h"
 #include "common/base/hash.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
-#include "common/wire/kafka_error.h"
-
-/* Detects broken replication links between this broker and the others (peer_contact.c). Private to
- * the replica module. */
-
-struct peer_contacts {
-    struct peer *by_id;      /* A hash table of registered brokers. */
-    struct env_timer timer;  /* Armed while the table is not empty. */
-    bool must_review;        /* A follower may be marked as unreachable. */
-    int64_t last_lost_ms;    /* When a follower last became silent. */
-    int64_t next_move_ms;    /* The earliest time of the next request to move leadership. */
-    int64_t moving_until_ms; /* The controller should have answered the last one by then. */
-    struct replica_scan review;
-    bool may_move; /* The current review may make such requests. */
-    int shrinks_logged;
-};
-
-/* Keeps contact with broker `id`, from which this broker fetches, until it is unregistered. */
-void peer_contact_keep(struct replica_manager *manager, int32_t id);
-/* Returns true if the controller is about to decide on a successor, which would lack new acks=1
- * records. This is brief even if the controller is unreachable. */
-bool peer_contact_is_moving_leader(const struct replica *replica);
-/* Notes that the controller has removed broker `id` from an ISR. It fences a broker only after the
- * last such change, so the broker's silence meanwhile is no sign of a broken link. */
-void peer_contact_note_removal(struct replica_manager *manager, int32_t id);
-void peer_contacts_stop(struct replica_manager *manager);
-
-/* Limits the rate at which a broker sends or receives the replicas that self-healing moves
- * (metadata/owned_moves.h). It needs no throttle configs, and applies in addition to them.
- *
- * Each distinct rate has a token bucket. A move waits for the bucket of its own rate, and is
- * charged to the faster ones too, so all moves together stay within the highest of their rates. */
-
-struct replica;
-
-enum { MOVE_THROTTLE_BUCKETS = 16 };
-
-/* Zero-initialise it. All rates are in bytes per second. */
-struct move_throttle {
-    struct move_bucket {
-        int64_t rate;
-        int64_t charged_ms; /* When a move with this rate last copied. */
-        double repaid_ms;   /* The monotonic time at which the rate covers the bytes so far. */
-    } buckets[MOVE_THROTTLE_BUCKETS];
-};
-
-/* Returns the rate of the move that adds broker `follower_id` to the replica's partition. Returns 0
- * if there is no such move, or that broker is in the ISR. */
-int64_t move_throttle_rate(const struct replica *replica, int32_t follower_id);
-/* Returns how long a move must wait, up to 500 ms, before it asks again; 0 lets it copy. */
-int32_t move_throttle_delay_ms(const struct move_throttle *throttle, int64_t rate, int64_t now_ms);
-/* Does nothing if `rate` is 0. */
-void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t now_ms,
-                          int64_t bytes);
 
 enum replica_state { REPLICA_OPENING, REPLICA_ONLINE, REPLICA_FAILED, REPLICA_CLOSING };
 

@@ -8,7 +8,19 @@
  * partition deleted while its log is opening is removed once the open finishes. A recreated
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
+#include "broker/log/dir/held_logs.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/disk_full_handoff.h"
+#include "broker/replica/fetcher.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/full_follower_detection.h"
+#include "broker/replica/held_replicas.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/peer_contact.h"
+#include "broker/replica/repair.h"
+#include "broker/replica/scan.h"
+#include "common/wire/kafka_error.h"
 
 /* The default and maximum interval of the maintenance timer. The timer applies retention, rolls old
  * segments, and retries logs that could not be opened for lack of disk space or file

@@ -1,9 +1,8 @@
 /* Connects the leaders of restored topics to broker/tier/restore. */
-#include "broker/tier/restore/restore.h"
-
-#include "broker/log/trim/tiering.h"
 #include "broker/metadata/restores.h"
+#include "broker/replica/follower_tracking.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/tier/restore/restore.h"
 
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {

@@ -5,7 +5,15 @@
  *
  * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
+#include "broker/log/cleaner/removal.h"
+#include "broker/metadata/min_isr.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/peer_contact.h"
+#include "common/wire/kafka_error.h"
 
 bool replica_durable(const struct replica *replica)
 {

@@ -1,4 +1,6 @@
 /* A scan follows the slots of the change table, which stay in place while replicas come and go. */
+#include "broker/replica/scan.h"
+
 #include "broker/replica/replica_internal.h"
 
 static void run_slice(struct env_post *post)

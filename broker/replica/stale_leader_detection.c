@@ -13,6 +13,8 @@
  *
  * The server also closes the connection of a rejected client, so that the client refreshes its
  * metadata from another broker. */
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 
 enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };

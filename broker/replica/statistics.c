@@ -1,5 +1,10 @@
 #include "broker/replica/statistics.h"
 
+#include "broker/metrics/counters.h"
+#include "broker/replica/compaction.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/follower_tracking.h"
+#include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 
 struct replica_statistics replica_statistics(const struct replica *replica)

@@ -2,7 +2,9 @@
 #pragma once
 
 #include "broker/metrics/change_table.h"
-#include "broker/replica/replica.h"
+
+struct replica;
+struct replica_manager;
 
 struct replica_statistics {
     bool is_offline;
@@ -50,21 +52,5 @@ struct change_table *replicas_changes(struct replica_manager *manager);
 /* Returns true if the replica remains in that table only until its log is deleted. */
 bool replica_is_deleted(const struct replica *replica);
 
-struct replica_backup {
-    bool is_enabled;   /* The topic is tiered, or has a target. */
-    int64_t target_ms; /* -1 without one. */
-    struct backup_status status;
-    struct tier_failure failure;
-};
-
-/* Describes the backup of an online leader. */
-struct replica_backup replica_backup(const struct replica *replica);
-
-/* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
-extern const char replica_tiering_disabled_message[];
-
-/* Returns true if the replica is a leader that serves nothing, because its log is empty and a
- * stopped broker may have records. */
-bool replica_awaits_stopped_broker(const struct replica *replica);
 /* Returns about how many logs replicas_close() has yet to close, in constant time. */
 int32_t replicas_count_unclosed(const struct replica_manager *manager);

@@ -11,7 +11,12 @@
  *   be damaged. The follower then tries the other of the two offsets, and backs off after that.
  * - Kafka's followers ask for the earliest offset that is pending upload, which is undefined once
  *   everything is uploaded. The last tiered offset also works for an idle partition. */
+#include "broker/replica/tiered_follower.h"
+
 #include "broker/replica/follower.h"
+#include "broker/replica/replica_internal.h"
+#include "broker/tier/follower_state.h"
+#include "common/wire/kafka_error.h"
 
 enum { EPOCH_QUERY_VERSION = 4 };
 

@@ -1,5 +1,6 @@
 #include "broker/rpc/batch.h"
 
+#include "broker/metadata/image.h"
 #include "broker/rpc/topic_creator.h"
 
 enum { ENTRIES_PER_REQUEST_MAX = 256, REQUEST_TIMEOUT_MS = 10000 };

@@ -6,6 +6,7 @@
  * behind one uses a new connection. */
 #include "broker/rpc/broker_client.h"
 
+#include "broker/metadata/image.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/messages.h"
 

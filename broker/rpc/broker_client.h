@@ -5,7 +5,6 @@
 #pragma once
 
 #include "broker/config/broker_config.h"
-#include "broker/metadata/image.h"
 #include "broker/rpc/rpc.h"
 
 /* A higher module that takes over the calls to one destination. */

@@ -1,5 +1,7 @@
 #include "broker/rpc/controller_request.h"
 
+#include "common/wire/wire.h"
+
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct controller_request *request = CONTAINER_OF(call, struct controller_request, call);

@@ -11,7 +11,7 @@
 #include "broker/rpc/node_tokens.h"
 #include "common/base/logger_limit.h"
 #include "common/client/sasl_client.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 /* The limit on a frame until the peer has proved to be a node. Afterwards there is none, because a
  * leader may hold a batch of any size, whatever this node's settings are. */

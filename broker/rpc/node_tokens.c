@@ -3,7 +3,7 @@
 #include "broker/config/sasl_config.h"
 #include "common/base/list.h"
 #include "common/client/oauth_login.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 struct node_token {
     struct list node;

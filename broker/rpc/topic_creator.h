@@ -5,6 +5,7 @@
 #pragma once
 
 #include "broker/rpc/rpc.h"
+#include "common/wire/wire.h"
 
 struct topic_creator;
 

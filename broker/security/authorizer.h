@@ -3,10 +3,10 @@
 #pragma once
 
 #include "broker/config/broker_config.h"
-#include "broker/metadata/image.h"
 #include "common/acl/acl_index.h"
 #include "common/base/logger.h"
 
+struct image_entry_change;
 struct authorizer;
 
 /* Returns an authorizer without ACLs, or NULL if authorizer.class.name is not set. */

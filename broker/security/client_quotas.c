@@ -1,5 +1,6 @@
 #include "broker/security/client_quotas.h"
 
+#include "common/base/config.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
 

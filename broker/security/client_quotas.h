@@ -7,7 +7,8 @@
 #pragma once
 
 #include "broker/metadata/security_entries.h"
-#include "common/base/config.h"
+
+struct settings;
 
 struct token_bucket {
     double rate;    /* The tokens added per second. */

@@ -1,6 +1,7 @@
 #include "broker/security/jwks_cache.h"
 
 #include "broker/env/http.h"
+#include "broker/security/jwt.h"
 #include "broker/security/tls_settings.h"
 #include "common/base/logger_limit.h"
 

@@ -8,8 +8,8 @@
 #pragma once
 
 #include "broker/env/env.h"
-#include "broker/security/jwt.h"
 
+struct broker_settings;
 struct jwks_cache;
 
 /* Starts loading. Returns NULL if the listener has no JWKS URL. The arguments are borrowed. */

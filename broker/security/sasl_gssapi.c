@@ -4,8 +4,10 @@
 #include <sys/mman.h>
 
 #include "broker/config/kerberos_rules.h"
+#include "broker/config/sasl_config.h"
 #include "broker/security/sasl_server_internal.h"
 #include "common/kerberos/kerberos.h"
+#include "common/sasl/kerberos_login.h"
 
 /* Active Directory limits a ticket, which lists the user's groups, to 64 KiB. */
 enum { MESSAGE_MAX_BYTES = 128 << 10 };

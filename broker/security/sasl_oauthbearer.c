@@ -1,4 +1,5 @@
 /* The server side of OAUTHBEARER (RFC 7628), for signed JWTs (KIP-768). */
+#include "broker/security/jwt.h"
 #include "broker/security/sasl_server_internal.h"
 
 /* Finds the token in ^A KEY=VALUE ^A ... ^A ^A. Extensions (KIP-342) have no effect. */

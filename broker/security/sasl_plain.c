@@ -1,8 +1,10 @@
 /* The server side of PLAIN (RFC 4616). The users are the options user_NAME="PASSWORD" of the
  * listener's JAAS entry. */
+#include "broker/security/sasl_plain.h"
 
 #include <openssl/crypto.h>
 
+#include "broker/config/sasl_config.h"
 #include "broker/security/sasl_server_internal.h"
 #include "common/sasl/scram.h"
 

@@ -5,8 +5,10 @@
  * derived on a worker for each login. The id serves as the salt. */
 #include <openssl/crypto.h>
 
+#include "broker/config/sasl_config.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/security/sasl_server_internal.h"
+#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 
 struct scram_state {

@@ -2,8 +2,7 @@
  * file tests which one is in use. The caller carries their messages and runs their slow work. */
 #pragma once
 
-#include "broker/metadata/image.h"
-#include "broker/security/jwt.h"
+#include "common/sasl/mechanism.h"
 
 enum { SASL_NONCE_BYTES = 24 };
 
@@ -59,9 +58,3 @@ void sasl_exchange_clear(struct sasl_exchange *exchange);
 /* Checks that each keytab in the settings has the key of its principal. It reads the files, so it
  * is only for startup and --check-config. */
 enum err sasl_check_keytabs(const struct broker_settings *settings, struct err_text *text);
-
-/* The users of PLAIN, for protocols other than SASL. */
-
-/* Returns NULL if `users` has the option user_USER="PASSWORD". Otherwise returns a static cause for
- * the log, which the client must not see. The comparison takes constant time. Thread-safe. */
-const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password);

@@ -1,4 +1,4 @@
-#include "broker/security/principal.h"
+#include "broker/security/ssl_principal_mapper.h"
 
 #include "common/regex/java_regex.h"
 

@@ -1,4 +1,7 @@
 
+#include "broker/server/bootstrap_checkpoint.h"
+
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };

@@ -18,9 +18,13 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
+#include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/server/hung_disks.h"
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     REGISTER_RETRY_MS = 50,

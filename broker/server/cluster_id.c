@@ -10,9 +10,12 @@
  * be restarted with a corrected controller.quorum.voters. A minority of addresses that lead to
  * another cluster cannot make the node join that cluster. */
 
-#include "broker/server/server_internal.h"
-#include "broker/rpc/quorum_client.h"
+#include "broker/server/cluster_id.h"
+
 #include "broker/rpc/query_all_voters.h"
+#include "broker/rpc/quorum_client.h"
+#include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };
 

@@ -7,6 +7,7 @@
  * Failure modes: assignments that fail are retried with exponential backoff for as long as they
  * differ. Nothing is sent if the metadata.version predates directory assignments. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     ASSIGNMENTS_MAX = 2250, /* The limit per request, as in Kafka. */

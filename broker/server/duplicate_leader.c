@@ -8,6 +8,7 @@
  * because they also name a leader that has just restarted. */
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 static bool on_response(void *ctx, const struct voter *voter, const struct client_result *reply)
 {

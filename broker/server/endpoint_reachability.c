@@ -8,8 +8,11 @@
  * failed. An endpoint stays verified after a single failure, because the broker may have just
  * crashed, which is when the liveness probe needs the endpoint. */
 
+#include "broker/server/endpoint_reachability.h"
+
 #include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
 enum { RESOURCE_BROKER = 4 };

@@ -13,7 +13,9 @@
 
 #include "broker/api/handlers.h"
 #include "broker/rpc/node_client.h"
+#include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { PING_TIMEOUT_MS = 1000, STALL_MIN_MS = 100 };
 /* Timeouts are at least DELAY_FACTOR times the longest delay of the last DELAY_MEMORY_MS. */

@@ -35,17 +35,6 @@ struct failure_detector {
     int64_t lease_end_ms; /* Until then, pings instead of heartbeats renew the replicas' session. */
 };
 
-/* Likewise embedded: this node's principals on the controller and inter-broker listeners. */
-struct own_principals {
-    struct arena arena;
-    struct wire_str names[2]; /* NUL-terminated; empty if unknown */
-    int64_t refresh_ms;
-};
-
-/* Implements controller_writer.describe_self. `ctx` is the broker, which owns the result's array.
- */
-void own_principals_describe(void *ctx, struct ping_request *out);
-
 /* Returns broker.unresponsive.timeout.ms, or 0 if it is disabled. Its default gives way to a
  * broker.session.timeout.ms that the operator has set. */
 int32_t failure_detector_timeout_ms(const struct settings *values);

@@ -14,6 +14,8 @@
  *   directories are no alternative, because they remain offline until a restart.
  * - A shutdown stops waiting for a hung disk, and the next start recovers the logs. */
 
+#include "broker/server/hung_disks.h"
+
 #include "broker/env/disk_stall.h"
 #include "broker/replica/hung_disks.h"
 #include "broker/server/server_internal.h"

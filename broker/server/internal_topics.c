@@ -1,4 +1,6 @@
 
+#include "broker/server/internal_topics.h"
+
 #include "broker/server/server_internal.h"
 
 /* The number of registered brokers alone proves nothing, because others may be about to start. The

@@ -1,7 +1,7 @@
 /* The liveness probe: detects a crashed broker before its session expires.
  *
  * Happy path: the connection that carried a broker's heartbeats closes -> the active controller
- * connects to the endpoint at which it has reached that broker before (endpoint_reachability.c) ->
+ * connects to the endpoint at which it has reached that broker before (endpoint_reachability.h) ->
  * the connection is refused -> the broker is fenced at once. A newly active controller has no
  * heartbeat connections yet, so it probes every unfenced broker once, and shortens the sessions of
  * voters that the quorum has not heard from.
@@ -10,6 +10,7 @@
  * out, or if the connection stays open for PROBE_ALIVE_MS. The kernel may still accept for a dying
  * process, so a connection that closes sooner is retried. A refusal is ignored if the broker has
  * sent a heartbeat or registered again since the probe began. */
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 
 enum {

@@ -1,4 +1,6 @@
 
+#include "broker/server/metadata_compatibility.h"
+
 #include "broker/server/server_internal.h"
 
 /* An unknown feature is supported at level 0 only, which means disabled (KIP-584). */

@@ -9,10 +9,15 @@
  * follow the image. The controller responds only after the last step. */
 
 #include "broker/metadata/held_topics.h"
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
 #include "broker/metrics/counters.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/quorum_client.h"
+#include "broker/security/authorizer.h"
+#include "broker/server/endpoint_reachability.h"
+#include "broker/server/internal_topics.h"
+#include "broker/server/metadata_compatibility.h"
+#include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 

@@ -1,4 +1,5 @@
 /* Loads the metadata image from a KRaft snapshot, and writes new snapshots of the image. */
+#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 
 void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)

@@ -1,10 +1,13 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
+#include "broker/config/cordoned_dirs.h"
 #include "broker/config/memory_plan.h"
-#include "broker/config/sasl_config.h"
 #include "broker/config/resource_config.h"
+#include "broker/config/sasl_config.h"
+#include "broker/config/tiered_topic_config.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 struct override {
     const struct image_configs *configs; /* NULL if the resource has none. */

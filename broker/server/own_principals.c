@@ -1,13 +1,13 @@
-/* Derives the principals that other nodes give this node's connections. It applies this node's
- * rules for the listener to its own credentials, because a broker may not have connected to any
- * other. */
+#include "broker/server/own_principals.h"
+
 #include "broker/config/kerberos_rules.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
+#include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
 #include "broker/server/server_internal.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 enum { OWN_PRINCIPALS_REFRESH_MS = 1000 }; /* Credentials can change at any time. */
 

@@ -1,7 +1,8 @@
 /* Allocates ids to idempotent producers from blocks that the controller assigns
  * (AllocateProducerIds, KIP-730). When a block runs out, requests wait for the next one. */
-#include "broker/server/server_internal.h"
 #include "broker/metadata/restores.h"
+#include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
 

@@ -10,6 +10,8 @@
 #include "broker/log/dir/log_dir.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/quorum/bootstrap_snapshot.h"
+#include "broker/quorum/offline.h"
 #include "broker/quorum/quorum.h"
 #include "common/wire/messages.h"
 

@@ -2,13 +2,17 @@
 #pragma once
 
 #include "broker/connections/socket_server.h"
-#include "broker/coordinator/share/persister.h"
+#include "broker/controller/controller.h"
+#include "broker/coordinator/group/group.h"
 #include "broker/coordinator/share/share_coordinator.h"
+#include "broker/coordinator/transaction/transaction.h"
 #include "broker/forwarding/controller_client.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/quorum/quorum.h"
 #include "broker/rpc/controller_request.h"
-
 #include "broker/server/broker.h"
 #include "broker/server/failure_detector.h"
+#include "broker/server/own_principals.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_FEATURES_MAX = 16 };
 _Static_assert((int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,
@@ -373,106 +377,3 @@ struct groups_config module_config_groups(struct broker *broker);
 struct transactions_config module_config_transactions(struct broker *broker);
 struct share_coordinator_config module_config_share_coordinator(const struct broker *broker);
 struct controller_config module_config_controller(struct broker *broker);
-
-/* The feature levels that `kafka-storage.sh format` chose for a new cluster. Kafka 4.4.0 writes
- * them to the metadata snapshot at offset 0; earlier releases write bootstrap.checkpoint. */
-
-struct bootstrap_records {
-    char path[1100];
-    struct image *image; /* The caller frees the image. */
-    enum err error;      /* ERR_NOT_FOUND if the directory has no bootstrap records */
-    struct err_text text;
-};
-
-/* Reads the bootstrap records of log directory `dir` into the zero-initialized `out`. This blocks,
- * so call it from a worker job. */
-void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
-
-/* Sets a new cluster's feature levels (broker->features) and users (broker->bootstrap) from the
- * bootstrap records, or to the defaults if there are none. Stops the node and returns false if the
- * records are unreadable or unsupported.
- *
- * Pass superseded=true if the metadata log already has feature levels. Unreadable or unsupported
- * bootstrap records are then ignored. */
-bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
-                     bool superseded);
-
-/* Determines the cluster id of a node that has empty directories and no cluster.id setting. */
-
-/* Returns true if the cluster id must be obtained from other voters. Those voters also query this
- * node, so its listeners must be open before cluster_id_resolve(). */
-bool cluster_id_needs_voters(const struct broker *broker);
-
-/* Determines broker->cluster_id if it is not yet known, and then calls `then`. The callback runs
- * immediately if no other voter has to be queried, and otherwise once the voters have supplied the
- * id; there is no timeout. `barnabasd format` fails instead of querying the voters. */
-void cluster_id_resolve(struct broker *broker, void (*then)(struct broker *broker));
-
-/* Stops querying the voters for the cluster id. The callback passed to cluster_id_resolve() will
- * not run. */
-void cluster_id_cancel(struct broker *broker);
-
-/* Finds, for each unfenced broker, an advertised endpoint that reaches it from this node.
- *
- * An advertised address can be a port mapping or a loopback address, which from another host leads
- * to a closed port or to a different broker. The liveness probe therefore uses verified
- * endpoints only. Standby controllers verify too, because a broker that dies together with the
- * active controller cannot be verified afterwards. */
-
-/* Starts or stops verification for the brokers that `delta` changed in the committed image. Does
- * nothing on a node without the controller role. */
-void endpoint_reachability_update(struct broker *broker, const struct image_delta *delta);
-
-/* Returns the advertised endpoint at which this node recently reached broker `peer` in its current
- * broker epoch, or NULL if no endpoint has been verified. */
-const struct image_endpoint *endpoint_reachability_lookup(const struct broker *broker,
-                                                          const struct image_broker *peer);
-
-/* Closes all connections and discards all results. May be called more than once. */
-void endpoint_reachability_stop(struct broker *broker);
-
-/* Detects log directories whose disk hangs, and reports them to the controller. Event loop only. */
-
-struct broker_heartbeat_request;
-struct broker_heartbeat_response;
-
-/* Sets broker->hung_disks, which is valid until hung_disks_free(). */
-void hung_disks_start(struct broker *broker);
-void hung_disks_free(struct broker *broker);
-
-/* `dir` is an index into broker->dirs. */
-bool hung_disks_has_dir(const struct broker *broker, int dir);
-/* Returns the age of the directory's oldest unfinished file operation, rounded down, or 0. */
-int64_t hung_disks_stall_ms(const struct broker *broker, int dir);
-/* Returns true while the node cannot store, and so cannot apply, new metadata. */
-bool hung_disks_has_metadata(const struct broker *broker);
-
-/* Adds the report, allocated from broker->registration.request.arena. May also set want_fence. */
-void hung_disks_fill_heartbeat(struct broker *broker, struct broker_heartbeat_request *request);
-/* Handles a response without an error. */
-void hung_disks_on_response(struct broker *broker, const struct broker_heartbeat_request *request,
-                            const struct broker_heartbeat_response *response);
-
-/* The replication of the internal topics. */
-
-/* Returns true if this node is the whole cluster. `ctx` is the struct broker. */
-bool internal_topics_is_single_node(void *ctx);
-/* Logs a warning for each internal topic that has fewer replicas than it is configured to have and
- * the registered brokers could hold. The same finding is logged once. */
-void internal_topics_check_replication(struct broker *broker, const struct image_delta *delta);
-
-/* Checks whether this build supports a cluster's feature levels and metadata records. If it does
- * not, the node exits with code 3 and a message that explains what to do. The `source` parameters
- * say in that message where the metadata came from, for example "the cluster". */
-
-bool metadata_supports_feature(struct wire_str name, int16_t level);
-/* Returns true if every finalized feature of `image` is supported. Otherwise `list` (may be NULL)
- * names the others with their levels and the supported ranges. */
-bool metadata_supports_features(const struct image *image, struct err_text *list);
-
-/* Returns true if the features of `image` are supported, and stops the node otherwise. */
-bool metadata_require_features(struct broker *broker, const struct image *image,
-                               const char *source);
-/* Stops the node because of an unsupported metadata record. `cause` describes the record's type or
- * version. */
-void metadata_reject_record(struct broker *broker, const char *source, const char *cause);

@@ -1,20 +1,25 @@
 /* Startup: opens the log directories, determines the cluster id, binds the listeners and opens the
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
+#include "broker/api/fetch_session.h"
+#include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
-#include "broker/connections/network_offload.h"
-#include "broker/rpc/batch.h"
-#include "broker/rpc/topic_creator.h"
 #include "broker/connections/listener_tls.h"
-#include "broker/security/sasl_server.h"
+#include "broker/connections/network_offload.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/replica/held_replicas.h"
+#include "broker/rpc/batch.h"
+#include "broker/rpc/quorum_client.h"
+#include "broker/rpc/topic_creator.h"
+#include "broker/security/authorizer.h"
+#include "broker/security/sasl_server.h"
+#include "broker/server/cluster_id.h"
+#include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
 #include "common/base/version.h"
-#include "broker/rpc/quorum_client.h"
 
 static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);

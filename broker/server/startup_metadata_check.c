@@ -10,9 +10,13 @@
  * supported ones. metadata_publisher.c checks again once the node has caught up. Only the records
  * before any damage are checked here. The quorum repairs the damage, or reports that it cannot. */
 #include "broker/metadata/record_serde.h"
-#include "broker/server/server_internal.h"
+#include "broker/quorum/offline.h"
 #include "broker/rpc/query_all_voters.h"
+#include "broker/server/bootstrap_checkpoint.h"
+#include "broker/server/metadata_compatibility.h"
+#include "broker/server/server_internal.h"
 #include "common/base/version.h"
+#include "common/wire/kafka_error.h"
 
 struct node_preflight {
     struct broker *broker;

@@ -1,6 +1,8 @@
 #include "broker/server/status.h"
 
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/statistics.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 
 enum { MIB = 1 << 20 };

@@ -1,11 +1,14 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
-#include "broker/connections/connection_limits.h"
+#include "broker/connections/host_limits.h"
+#include "broker/env/client_job.h"
+#include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
-#include "broker/server/server_internal.h"
-#include "broker/rpc/quorum_client.h"
+#include "broker/server/cluster_id.h"
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/scrape/scrape.h"
+#include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 
 static void finish_shutdown(struct broker *broker);

@@ -5,6 +5,7 @@
  * Read-aheads have one limit for the whole broker, and are dropped when they are not used. */
 #include "broker/config/memory_plan.h"
 #include "broker/share/share_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     READ_MIN_BYTES = 64 << 10,

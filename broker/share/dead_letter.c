@@ -11,10 +11,13 @@
  * archived without dead letters, as in Kafka, which is logged and counted.
  *
  * Source: Kafka 4.4.0's ShareGroupDLQStateManager. */
+#include "broker/env/client_job.h"
 #include "broker/memory/budget.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/share/share_internal.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 
 enum {
     RANGES_MAX = 512,

@@ -4,6 +4,7 @@
  * A partition has one call to the share coordinator in progress. The changes that arrive meanwhile,
  * from any member, share the next write. */
 #include "broker/share/share_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { WARNING_INTERVAL_MS = 10000, TRUNCATION_WARNINGS_PER_INTERVAL = 100 };
 /* As in Kafka, a group that has only just started has no offset yet. */

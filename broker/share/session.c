@@ -2,6 +2,7 @@
  * It lists the partitions that the member fetches from, and identifies the member's locks. */
 #include "broker/memory/budget.h"
 #include "broker/share/share_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { DEAD_LETTER_SHARE_VERSION = 2, WARNING_INTERVAL_MS = 60000 };
 /* A session may list partitions that do not exist, and one response has a result for each. */

@@ -14,11 +14,12 @@
 #pragma once
 
 #include "broker/config/group_config.h"
-#include "broker/memory/account.h"
-#include "broker/replica/replica.h"
 #include "broker/share/in_flight.h"
 #include "common/base/hash.h"
+#include "common/base/list.h"
 
+struct image_delta;
+struct replica;
 struct shares;
 struct share_session;
 

@@ -6,10 +6,11 @@
  * dead_letter.c  writing dead letters */
 #pragma once
 
+#include "broker/env/scheduler.h"
 #include "broker/replica/read.h"
+#include "broker/replica/replica.h"
 #include "broker/share/share.h"
 #include "common/base/logger_limit.h"
-#include "common/wire/kafka_error.h"
 
 /* A partition needs room in its account to acquire new offsets while it has more ranges than the
  * first number, and for acknowledgements that may take it beyond the second. */

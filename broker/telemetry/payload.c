@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "broker/telemetry/otlp.pb-c.h"
+#include "common/wire/decompress.h"
 
 enum { DELTA_TEMPORALITY = 1, DECODED_BYTES_PER_BYTE = 16, ALLOCATION_OVERHEAD_BYTES = 16 };
 

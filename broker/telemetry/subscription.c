@@ -1,5 +1,6 @@
-#include "broker/telemetry/telemetry.h"
+#include "broker/telemetry/subscription.h"
 
+#include "broker/metadata/image.h"
 #include "common/base/crc32c.h"
 
 bool telemetry_subscriptions_exist(const struct image *image)

@@ -13,6 +13,7 @@
  *   keep their local segments until the leader has replaced the chain and deleted the old copies.
  */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/log.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 

@@ -7,6 +7,7 @@
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
  * may still take effect, so it is repeated before any segment that it names is deleted. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
 

@@ -1,6 +1,6 @@
 #include "broker/tier/catalog.h"
 
-#include "broker/tier/format/backup_objects.h"
+#include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/reflection.h"
 

@@ -1,8 +1,9 @@
 /* Answers DescribeBackup requests in jobs. Event-loop thread only. */
 #pragma once
 
-#include "broker/tier/tier.h"
 #include "common/wire/messages.h"
+
+struct tier;
 
 /* The callee owns `arena`, which holds the response. */
 typedef void catalog_done(void *ctx, const struct describe_backup_response *response,

@@ -13,7 +13,9 @@
  *
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metrics/counters.h"
 #include "broker/tier/backup.h"
 
 enum { REBUILD_PAUSE_MS = 10000 };

@@ -9,6 +9,8 @@
  * first chooses the segments, and then checks the partition against an image that is newer.
  *
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
+#include "broker/log/log.h"
+#include "broker/metrics/counters.h"
 #include "broker/tier/backup.h"
 
 enum deletion_step {

@@ -5,6 +5,7 @@
  *
  * An epoch starts at the same offset in every log that has it, so only the choice of the previous
  * epoch is open. The highest one is right unless an unclean election has discarded its records. */
+#include "broker/log/log.h"
 #include "broker/tier/tier_internal.h"
 
 enum { EPOCHS_PER_REVIEW = 100 };

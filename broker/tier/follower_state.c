@@ -6,6 +6,7 @@
  * looks once more. Any other failure ends the load, and the follower tries again. */
 #include "broker/tier/follower_state.h"
 
+#include "broker/metrics/counters.h"
 #include "broker/tier/tier_internal.h"
 
 struct follower_state_load {

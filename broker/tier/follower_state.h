@@ -5,8 +5,8 @@
 #pragma once
 
 #include "broker/log/trim/tiering.h"
-#include "broker/tier/tier.h"
 
+struct tiered_partition;
 struct follower_state_load;
 
 /* Runs once, later. `state` is NULL after a failure, which `why` then describes. Both are valid

@@ -4,6 +4,7 @@
  * The small indexes are read too, because nothing else confirms the manifest's entries for them.
  *
  * Failure modes: a store that fails proves nothing about the segment. */
+#include "broker/log/log.h"
 #include "broker/tier/tier_internal.h"
 
 enum { BLOCK_BYTES = 4 << 20 };

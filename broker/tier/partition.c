@@ -8,9 +8,10 @@
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/log.h"
 #include "broker/metadata/held_topics.h"
-#include "broker/tier/backup.h"
 #include "broker/metadata/restores.h"
+#include "broker/tier/backup.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
 

@@ -1,6 +1,7 @@
 #include "broker/tier/reads.h"
 
 #include "broker/config/memory_plan.h"
+#include "broker/log/log.h"
 #include "broker/tier/tier_internal.h"
 
 static struct remote_reader_limits get_limits(const struct tier *tier)

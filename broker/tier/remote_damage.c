@@ -6,6 +6,7 @@
  * Failure modes: each broker relies only on its own checks, because it may have another store than
  * the others. For the same reason, a damaged segment stays until retention passes it. Only a read
  * finds corruption, so the broker that finds it asks the others to read the segment too. */
+#include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/tier_internal.h"
 

@@ -6,6 +6,7 @@
  * Failure modes: an unreadable snapshot is replaced by an earlier one. If the batches cannot be
  * read either, the replay fails, and their segment is recorded as damaged. */
 #include "broker/log/format/segment_file.h"
+#include "broker/log/log.h"
 #include "broker/tier/tier_internal.h"
 
 enum { SEGMENTS_MAX = 8 };

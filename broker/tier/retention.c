@@ -15,6 +15,7 @@
  * - The last leader of an orphan may be down. The leader of its metadata partition also acts.
  *
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
+#include "broker/log/log.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/tier/backup.h"

@@ -6,6 +6,8 @@
  * Failure modes: while those segments are unreadable, the replica keeps trying, and hides its
  * transactions meanwhile. If the remote log metadata is unavailable, the replica repairs every
  * segment that it has lost, whether or not that is remote. */
+#include "broker/log/log.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/tier/tier_internal.h"
 
 enum { RETRY_MS = 200, METADATA_WAIT_MS = 10000 };

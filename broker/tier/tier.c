@@ -5,6 +5,8 @@
  *
  * Failure modes: the object store is checked at startup and after any failed call, until a check
  * passes. The broker keeps running meanwhile, and reports the failure in its status. */
+#include "broker/tier/tier.h"
+
 #include "broker/config/memory_plan.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"

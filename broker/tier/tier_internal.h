@@ -3,7 +3,6 @@
 
 #include "broker/env/worker_task.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/metrics/counters.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/reader/batch_scan.h"

@@ -8,6 +8,7 @@
  *
  * Failure modes: after any error the local segment stays. Damaged segments are checked again until
  * they are replaced, because an operator may restore their objects. */
+#include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/tier_internal.h"
 

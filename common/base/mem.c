@@ -2,13 +2,6 @@
 
 #include "common/base/prelude.h"
 
-_Noreturn void base_assert_failed(const char *what, const char *file, int line,
-                                  const char *function)
-{
-    fprintf(stderr, "barnabas: bug: %s (%s:%d, %s)\n", what, file, line, function);
-    abort();
-}
-
 static void *abort_if_null(void *p, size_t size_bytes)
 {
     if (p == NULL) {

@@ -1,5 +1,4 @@
-/* The standard headers and small helpers that nearly every file uses. A file includes this header
- * only if none of its other headers does. */
+/* The standard headers and small helpers that nearly every file uses. */
 #pragma once
 
 #include <ctype.h>

@@ -1,7 +1,8 @@
 #include "common/client/client_tls.h"
 
 #include "common/jvm/jvm_options.h"
-#include "common/secrets/secrets.h"
+#include "common/net/tls.h"
+#include "common/secrets/read_file.h"
 
 static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {

@@ -3,7 +3,9 @@
 
 #include <curl/curl.h>
 
-#include "common/net/tls.h"
+#include "common/tls_config/tls_config.h"
+
+struct net_tls;
 
 /* Loads the ssl.* settings that `lookup` finds. Without a truststore, the one that KAFKA_OPTS names
  * in javax.net.ssl.trustStore is used, or else the system's. Returns a file_read() error or

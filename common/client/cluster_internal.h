@@ -5,6 +5,7 @@
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/client/cluster.h"
+#include "common/client/conn.h"
 #include "common/wire/messages.h"
 
 /* Writes the error message "PEER: WHY" to `text`. The broker address `peer` is omitted if `why`

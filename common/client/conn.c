@@ -9,8 +9,9 @@
  * discarded. */
 #include "common/client/conn.h"
 
-#include "common/client/conn_internal.h"
 #include "common/client/cluster_internal.h"
+#include "common/client/conn_internal.h"
+#include "common/client/handshake.h"
 
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
                                         void (*done)(void *ctx, const struct client_result *result),

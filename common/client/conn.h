@@ -15,7 +15,7 @@
 #pragma once
 
 #include "common/client/sasl.h"
-#include "common/wire/wire.h"
+#include "common/wire/kafka_error.h"
 
 struct api_versions_response;
 struct client_conn;

@@ -4,6 +4,7 @@
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/client/conn.h"
+#include "common/client/sasl.h"
 #include "common/wire/messages.h"
 
 enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN };
@@ -59,14 +60,3 @@ enum err client_conn_fail(struct client_conn *c, enum err error, const char *why
 
 /* Sends the requests that were held back during re-authentication. */
 void client_conn_send_held(struct client_conn *c);
-
-/* Starts a SASL exchange by sending SaslHandshake. */
-void client_handshake_authenticate(struct client_conn *c, int64_t now_ms);
-void client_handshake_start(struct client_conn *c, int64_t now_ms);
-/* Passes `challenge` to the SASL mechanism, then sends its reply or finishes the handshake. */
-enum err client_handshake_continue_sasl(struct client_conn *c, struct slice challenge,
-                                        int64_t now_ms, struct err_text *text);
-/* Handles the response to an ApiVersions, SaslHandshake or SaslAuthenticate request. */
-enum err client_handshake_on_response(struct client_conn *c, const struct call *call,
-                                      struct buf *frame, struct wire_in in, int64_t now_ms,
-                                      struct err_text *text);

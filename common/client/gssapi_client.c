@@ -7,9 +7,12 @@
  * Failure modes: if the connection closes first, the thread frees the exchange. After a failure,
  * the next login waits for a moment, to spare the KDC. After a rejection it uses new tickets,
  * because the broker may have a new key. */
+#include "common/client/gssapi_client.h"
+
 #include <time.h>
 
 #include "common/base/thread.h"
+#include "common/client/sasl.h"
 #include "common/client/sasl_client_internal.h"
 #include "common/kerberos/kerberos.h"
 

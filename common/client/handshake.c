@@ -5,6 +5,8 @@
  *
  * Failure modes: any unexpected response fails the connection. Where possible, the error message
  * names the setting to check. */
+#include "common/client/handshake.h"
+
 #include "common/base/version.h"
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"

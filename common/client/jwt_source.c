@@ -4,10 +4,12 @@
 #include <jose/openssl.h>
 #include <openssl/rand.h>
 #include <time.h>
+#include <openssl/x509.h>
 
+#include "common/base/config.h"
 #include "common/base/uuid.h"
-#include "common/net/tls_store.h"
-#include "common/secrets/secrets.h"
+#include "common/net/tls_private_key.h"
+#include "common/secrets/read_file.h"
 
 #define ASSERTION "sasl.oauthbearer.assertion."
 

@@ -2,7 +2,6 @@
  * endpoint (RFC 7523, KIP-1139), or the unsecured token of a development cluster (KIP-255). */
 #pragma once
 
-#include "common/base/config.h"
 #include "common/sasl/jaas.h"
 
 struct jwt_source;

@@ -10,11 +10,12 @@
 #include <jose/b64.h>
 #include <time.h>
 
+#include "common/base/config.h"
 #include "common/base/thread.h"
-#include "common/client/sasl_client.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
-#include "common/secrets/secrets.h"
+#include "common/client/sasl_client.h"
+#include "common/secrets/read_file.h"
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
 

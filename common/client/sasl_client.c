@@ -1,6 +1,8 @@
 #include "common/client/sasl_client.h"
 
+#include "common/client/gssapi_client.h"
 #include "common/client/sasl_client_internal.h"
+#include "common/client/scram_client.h"
 
 /* PLAIN and OAUTHBEARER send their secret in a single message. */
 struct simple_exchange {

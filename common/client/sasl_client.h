@@ -6,7 +6,7 @@
 #pragma once
 
 #include "common/client/sasl.h"
-#include "common/sasl/jaas.h"
+#include "common/sasl/kerberos_login.h"
 
 /* The accepted range of SCRAM iterations. Fewer would make a captured proof cheap to crack, and
  * more would let a broker stall the client. Kafka allows 4096 to 16384. */

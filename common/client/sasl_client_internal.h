@@ -1,7 +1,7 @@
 /* Private declarations shared by the SASL mechanisms. */
 #pragma once
 
-#include "common/client/sasl_client.h"
+#include "common/sasl/kerberos_login.h"
 #include "common/sasl/scram.h"
 
 struct client_credentials {
@@ -21,6 +21,3 @@ struct client_credentials {
     int64_t kerberos_retry_ms;  /* After a failure, the monotonic time of the next login. */
     bool kerberos_was_rejected; /* The latest login ended after it had sent a ticket. */
 };
-
-struct client_sasl *client_scram_start(struct client_credentials *l, const char *host);
-struct client_sasl *client_gssapi_start(struct client_credentials *l, const char *host);

@@ -7,9 +7,12 @@
  *
  * The proof shows that the client knows the password. The signature shows that the broker holds the
  * user's credentials, so an impostor cannot produce it. */
+#include "common/client/scram_client.h"
+
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
+#include "common/client/sasl_client.h"
 #include "common/client/sasl_client_internal.h"
 
 enum { NONCE_BYTES = 15, NONCE_CHARS = NONCE_BYTES / 3 * 4 };

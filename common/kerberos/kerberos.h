@@ -6,7 +6,7 @@
  * messages name the principal, the keytab and the remedy, and contain no key. */
 #pragma once
 
-#include "common/sasl/jaas.h"
+#include "common/sasl/kerberos_login.h"
 
 struct kerberos_session;
 

@@ -33,27 +33,3 @@ struct net_layer_ops {
 struct net_layer {
     const struct net_layer_ops *ops;
 };
-
-/* Adds TLS or SOCKS to a connection, which takes ownership of `layer`. Call immediately after
- * net_connect or in the `accepted` callback, and add TLS last. An accepted connection with a layer
- * also receives the `connected` event. */
-void net_conn_layer(struct net_conn *conn, struct net_layer *layer);
-
-/* One call of a layer's `open` function, which another thread may execute. */
-struct net_handshake_step;
-
-/* Moves the connection's handshake off the event loop. Whenever the socket is ready, `submit` must
- * arrange for net_handshake_step_run on any thread, followed by net_handshake_step_finish on the
- * event loop, which frees the step. Both calls are required even if the connection has closed. */
-void net_conn_offload_handshake(struct net_conn *conn,
-                                void (*submit)(void *ctx, struct net_handshake_step *step),
-                                void *ctx);
-void net_handshake_step_run(struct net_handshake_step *step);
-void net_handshake_step_finish(struct net_handshake_step *step);
-
-/* A connection layer for SOCKS 5 proxies without authentication (RFC 1928), such as `ssh -D`. The
- * socket connects to the proxy, which resolves the target's host name. */
-
-/* Creates the SOCKS handshake that asks the proxy to connect to `host` (an IP address or a name of
- * up to 255 bytes) and `port`. Pass the result to net_conn_layer. */
-struct net_layer *net_socks_layer(const char *host, uint16_t port);

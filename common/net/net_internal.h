@@ -5,11 +5,13 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-#include "common/base/min_heap.h"
 #include "common/base/list.h"
+#include "common/base/min_heap.h"
 #include "common/net/handshake_layer.h"
 #include "common/net/net.h"
 #include "common/wire/frame.h"
+
+struct net_handshake_step;
 
 enum {
     /* Limits on the work done for one socket per event-loop iteration, so that a busy socket cannot

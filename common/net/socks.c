@@ -1,7 +1,7 @@
 /* The SOCKS 5 handshake: the client negotiates "no authentication" and sends CONNECT, and the proxy
  * replies once it has connected. Replies are read to their exact length, because the bytes after
  * them come from the broker. */
-#include "common/net/handshake_layer.h"
+#include "common/net/socks.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 /* Builds the OpenSSL context that connections share: versions, cipher suites and stores. */
 #include "common/net/tls_internal.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 /* Java's default suites for TLS 1.2, except RSA key exchange, which lacks forward secrecy. */
 #define DEFAULT_CIPHERS                                                                            \

@@ -7,6 +7,8 @@
  *   certificate: type DER
  *
  * An alias or a type has a 2-byte length prefix, and a key or DER value has a 4-byte one. */
+#include "common/net/tls_jks.h"
+
 #include <openssl/pkcs12.h>
 
 #include "common/net/tls_store.h"

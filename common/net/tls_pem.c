@@ -1,8 +1,9 @@
-/* Reads PEM text. Like Kafka's parser, and unlike OpenSSL's, it disregards indentation and the
- * position of line breaks, which text from YAML or from a configuration value has usually lost. */
+#include "common/net/tls_pem.h"
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "common/net/tls_private_key.h"
 #include "common/net/tls_store.h"
 
 #define BEGIN   "-----BEGIN "

@@ -1,6 +1,5 @@
-/* Reads PKCS 12 stores (RFC 7292). OpenSSL's PKCS12_parse() is not enough for those that Java uses:
- * they can have several keys, a separate password for the keys, and certificates that belong to no
- * chain. */
+#include "common/net/tls_pkcs12.h"
+
 #include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
 

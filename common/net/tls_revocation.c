@@ -5,7 +5,7 @@
  * expired, which would stop the cluster. Signatures are not verified: the file is trusted as the
  * truststore is, and the certificate of an intermediate CA may be known only to its clients. */
 #include "common/net/tls_internal.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 static bool parse_crls(struct net_tls *tls, const struct bytes *file)
 {

@@ -3,6 +3,8 @@
  * While a step is in progress, the socket is not polled and the loop does not touch the layer. If
  * the connection closes meanwhile, the step takes over the layer and the descriptor, so that the
  * descriptor's number cannot be reused while another thread still reads from it. */
+#include "common/net/tls_socks_handshake.h"
+
 #include <sys/uio.h>
 #include <unistd.h>
 

@@ -4,6 +4,10 @@
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 
+#include "common/net/tls_jks.h"
+#include "common/net/tls_pem.h"
+#include "common/net/tls_pkcs12.h"
+
 static OSSL_PROVIDER *legacy_provider;
 
 static void load_legacy_provider(void)

@@ -2,7 +2,6 @@
  * contents. The entries are those that Java's KeyStore classes and Kafka's PEM parser find. */
 #pragma once
 
-#include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include "common/base/prelude.h"
@@ -43,11 +42,6 @@ void tls_key_free(struct tls_key *key);
 #define TLS_WRONG_KEY_PASSWORD "cannot decrypt a private key: ssl.key.password is wrong or missing"
 #define TLS_UNKNOWN_KEY_TYPE   "a private key is damaged or of an unknown type; use RSA or EC"
 
-bool jks_has_magic(const struct tls_store *store);
-const char *jks_read(struct tls_store *store);
-const char *pkcs12_read(struct tls_store *store);
-const char *pem_read(struct tls_store *store);
-
 /* Takes ownership of `key` and of `chain`, which starts with the key's certificate. An entry whose
  * key is NULL or whose chain is empty is dropped. `alias` is in UTF-8, and need not end in NUL. */
 void tls_store_add_key(struct tls_store *store, EVP_PKEY *key, STACK_OF(X509) * chain,
@@ -56,9 +50,3 @@ void tls_store_add_key(struct tls_store *store, EVP_PKEY *key, STACK_OF(X509) * 
 const char *tls_store_key_password(const struct tls_store *store);
 /* Makes RC2, RC4 and DES available for decryption. Returns false if they are not installed. */
 bool tls_store_enable_legacy_ciphers(void);
-
-/* Reads a private key for code that uses OpenSSL itself. Implemented in tls_pem.c. */
-
-/* Returns the first key in at most 16 MiB of PEM text, or NULL if there is none or the password is
- * wrong. `password` may be NULL. Free the key with EVP_PKEY_free(). */
-EVP_PKEY *net_tls_read_private_key(const void *pem, size_t size, const char *password);

@@ -1,4 +1,4 @@
-#include "common/sasl/scram.h"
+#include "common/sasl/delegation_token.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

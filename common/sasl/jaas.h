@@ -50,7 +50,7 @@ bool jaas_option_is_true(const struct jaas *jaas, const char *name);
 void jaas_free(struct jaas *jaas);
 
 /* Handles ${...} in JAAS text. jaas_read() rejects a value that is a placeholder (secret_text.h),
- * and jaas_read_section() any value that still contains "${...}". Implemented in jaas.c. */
+ * and jaas_read_section() any value that still contains "${...}". */
 
 /* Returns a copy of a JAAS file in whose quoted values "${NAME}" is replaced by the system property
  * that `java_options` defines as -DNAME=VALUE. Undefined and empty properties are left as they are.
@@ -60,25 +60,3 @@ char *jaas_expand_properties(const char *file, const char *java_options);
 const char *jaas_find_file(struct arena *arena, const char *java_options);
 /* Returns true if a config or a file has a password or client secret that is not a variable. */
 bool jaas_has_password(const char *text);
-
-/* The options of Java's Krb5LoginModule that name the principal and its credentials. The
- * others concern Java's own handling of tickets, and have no effect. */
-
-#define KERBEROS_KEYTAB_OPTIONS "useKeyTab=true keyTab=\"PATH\" principal=\"kafka/HOST@REALM\""
-
-/* The struct does not own its strings, and each may be NULL. */
-struct kerberos_login {
-    bool uses_keytab;         /* If false, the tickets come from a ticket cache. */
-    const char *principal;    /* NULL selects the ticket cache's principal. */
-    const char *keytab;       /* Set if uses_keytab is, and so is `principal`. */
-    const char *ticket_cache; /* NULL selects the user's default cache. */
-    const char *service;      /* The first component of the brokers' principals. */
-};
-
-/* Reads a Krb5LoginModule entry, or an empty `jaas`, which selects the default ticket cache.
- * `service` is the value of sasl.kerberos.service.name, or NULL. The result borrows from both.
- * Returns ERR_INVALID if the options are incomplete, or if `needs_service` and there is none. */
-enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool needs_service,
-                             struct kerberos_login *out, struct err_text *text);
-struct kerberos_login kerberos_login_copy(const struct kerberos_login *login, struct arena *arena);
-bool kerberos_login_equal(const struct kerberos_login *a, const struct kerberos_login *b);

@@ -1,4 +1,4 @@
-#include "common/sasl/jaas.h"
+#include "common/sasl/kerberos_login.h"
 
 static const char *unless_empty(const char *value)
 {

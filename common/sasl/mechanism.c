@@ -1,5 +1,7 @@
 #include "common/sasl/mechanism.h"
 
+#include "common/sasl/kerberos_login.h"
+
 #define KAFKA_SECURITY "org.apache.kafka.common.security."
 #define PASSWORD_LOGIN "username=\"NAME\" password=\"PASSWORD\""
 

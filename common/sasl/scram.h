@@ -39,12 +39,3 @@ bool scram_parse_attribute(struct slice *from, char key, struct slice *value);
 size_t scram_decode_base64(struct slice text, uint8_t *to, size_t capacity);
 /* Appends base64 text. A NUL follows it, as with bytes_printf(). */
 void scram_append_base64(struct bytes *to, const uint8_t *data, size_t size);
-
-/* The secret of a delegation token (KIP-48). It is never stored: every node derives it from the
- * token's id and delegation.token.secret.key. Source: Kafka's DelegationTokenManager. */
-
-enum { DELEGATION_TOKEN_HMAC_BYTES = 64 };
-
-/* Computes HMAC-SHA-512 of the id. Its base64 form is the SCRAM password of the token. */
-void delegation_token_hmac(const char *secret_key, const char *token_id,
-                           uint8_t hmac[DELEGATION_TOKEN_HMAC_BYTES]);

@@ -1,4 +1,4 @@
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 #include <sys/stat.h>
 

@@ -1,5 +1,7 @@
 #include "common/tls_config/tls_config.h"
 
+#include "common/base/config.h"
+
 bool tls_config_has_store(const struct tls_config_store *store)
 {
     return store->path != NULL || store->pem != NULL;

@@ -2,7 +2,7 @@
  * net_tls_open() loads the result. Source: KIP-651; Kafka's DefaultSslEngineFactory. */
 #pragma once
 
-#include "common/base/config.h"
+#include "common/base/prelude.h"
 
 /* A keystore or truststore. At most one of `path` and `pem` is set. Any field may be NULL. */
 struct tls_config_store {

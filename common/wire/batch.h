@@ -72,11 +72,6 @@ static inline bool batch_max_timestamp_is_unset(const struct batch *b)
     return b->max_timestamp < 0 && b->base_timestamp >= 0 && b->records_count > 0;
 }
 
-/* Fills in batch->max_timestamp if the producer left it unset, by scanning the records in `data`.
- * The batch's bytes are not modified. Returns false if the scan stopped at the decompression limit
- * `budget_bytes` (0 means no limit). */
-bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t budget_bytes);
-
 /* Writes the header `b`, with a new checksum, in front of the records that `data` already holds. */
 void batch_write_header(void *data, const struct batch *b);
 /* These two functions overwrite the base offset or partition leader epoch of the batch at `data`.
@@ -100,69 +95,6 @@ struct record {
     struct wire_in headers; /* the encoded record headers; iterate with record_next_header */
 };
 
-enum { RECORD_KEY_BYTES_MAX = 64 << 20 };
-
-struct record_stream_options {
-    int32_t max_record_bytes; /* maximum decompressed size of one record; 0 for no limit */
-    size_t budget_bytes;      /* maximum decompressed size of the batch; 0 for no limit */
-    bool keys;                /* also return each record's key (up to RECORD_KEY_BYTES_MAX) */
-    bool any_offsets;         /* accept offsets outside the range that the header declares */
-};
-
-/* An iterator over the records of one batch. The batch's bytes must outlive it. */
-struct record_iterator {
-    struct batch batch;
-    struct wire_in in;           /* the unparsed record bytes; in.error holds any parse error */
-    uint64_t decompressed_bytes; /* bytes decompressed so far */
-    /* The remaining fields are private. */
-    struct record_stream_options options;
-    int32_t left;
-    uint64_t record_end;
-    struct decompressor *stream; /* streaming decompressor; NULL if all records are in memory */
-    struct bytes window;
-    struct bytes key;
-};
-
-/* Starts iterating over the records of the batch in `data`. The whole batch is decompressed first,
- * into at most `limit_bytes`. Records remain valid until record_iterator_free. On failure, returns
- * an error from batch_parse or batch_decompress, and the iterator need not be freed. */
-enum err record_iterator_init(struct record_iterator *w, const void *data, size_t size,
-                              size_t limit_bytes, struct err_text *text);
-/* Starts an iteration that decompresses as it goes, in bounded memory. It provides offsets,
- * timestamps and the sizes of keys and values, but no value bytes or headers. Key bytes, if
- * requested, are valid until the next record. */
-void record_iterator_stream(struct record_iterator *w, const void *data, const struct batch *batch,
-                            struct record_stream_options options);
-/* Reads the next record into *out. Returns false at the end of the batch or on an error, which is
- * stored in w->in.error: ERR_CORRUPT (a malformed record or a wrong record count), ERR_UNSUPPORTED
- * (an unknown codec), ERR_TOO_LARGE (an oversized record or key) or ERR_BUSY (more than
- * options.budget_bytes were decompressed). */
-bool record_iterator_next(struct record_iterator *w, struct record *out);
-/* Parses only the leading fields of the next record, so that the caller can copy the rest
- * unchanged. *out receives the timestamp and offset. If options.keys is set, it also receives the
- * key and the size of the value. *tail_bytes receives the size of the rest of the record, which is
- * not validated. */
-bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes);
-/* After record_iterator_next_head, returns the next chunk of the record's unparsed bytes, or an
- * empty chunk at the end of the record. The chunk is valid until the next call. */
-struct wire_bytes record_iterator_read_tail(struct record_iterator *w);
-bool record_next_header(struct record *r, struct record_header *out);
-void record_iterator_free(struct record_iterator *w);
-
-/* Consecutive well-formed records, each under 1 MiB, whose offset deltas equal their indexes. */
-struct record_run {
-    int32_t count; /* If this is 0, the other fields have no meaning. */
-    size_t size;   /* in decompressed bytes */
-    int32_t min_timestamp_delta, max_timestamp_delta; /* from the batch's base timestamp, in ms */
-    bool has_null_key;
-};
-
-/* Summarizes the iterator's next records without consuming them, several times faster than
- * record_iterator_next. The run may end before any record, valid or not. */
-struct record_run record_iterator_scan(const struct record_iterator *w);
-/* Consumes the non-empty run that record_iterator_scan has just returned. */
-void record_iterator_skip_run(struct record_iterator *w, const struct record_run *run);
-
 /* Control record types. The key of a control record is an int16 version and an int16 type. */
 enum control_type {
     CONTROL_ABORT = 0,
@@ -173,8 +105,6 @@ enum control_type {
     CONTROL_KRAFT_VERSION = 5,
     CONTROL_KRAFT_VOTERS = 6
 };
-/* Returns the type in a control record's key, or -1 if the key is too short. */
-int16_t record_control_type(struct wire_bytes key);
 
 struct batch_builder {
     /* The caller sets these fields before batch_build. */
@@ -204,17 +134,3 @@ size_t batch_builder_size(const struct batch_builder *b);
 /* Appends the encoded batch to `out` and empties the builder, which must hold at least one record.
  * Returns ERR_TOO_LARGE, and keeps the records, if the batch would exceed 2 GiB. */
 enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text *text);
-
-/* Recognizes the message formats v0 and v1, which Kafka wrote before record batches (KIP-98).
- * Barnabas cannot read them, but must not mistake them for an incomplete write. */
-
-#define LEGACY_MESSAGE_ERROR                                                                       \
-    "message format v0 or v1 is not supported. Return this node to Apache Kafka, and follow the "  \
-    "advice of barnabas cluster check-migration"
-
-/* Returns the size in bytes, which may exceed `size`, of the v0 or v1 message whose header starts
- * at `data`. Returns 0 if there is no such header. */
-size_t legacy_message_size(const uint8_t *data, size_t size);
-
-/* Returns true if `data` starts with a complete v0 or v1 message that matches its CRC. */
-bool legacy_message_is_valid(const uint8_t *data, size_t size);

@@ -1,5 +1,6 @@
 /* Builds a record batch from single records. */
 #include "common/wire/batch.h"
+#include "common/wire/compress.h"
 
 /* The size of the whole batch, including its header, must fit in an int32. */
 enum { BATCH_RECORDS_MAX_BYTES = INT32_MAX - BATCH_HEADER_BYTES };

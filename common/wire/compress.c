@@ -8,6 +8,7 @@
 #include <zstd.h>
 
 #include "common/wire/wire.h"
+#include "common/wire/snappy_framing.h"
 
 enum { BLOCK_BYTES = 32 << 10, GZIP_WINDOW_BITS = 15 + 16, KAFKA_LZ4_DEFAULT_LEVEL = 9 };
 

@@ -1,12 +1,13 @@
-/* Streaming decompression of untrusted input. Output grows with the bytes that are actually
- * produced, never with a size that the input declares. */
+#include "common/wire/decompress.h"
+
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <zlib.h>
 #include <zstd.h>
 
-#include "common/wire/wire.h"
 #include "common/wire/compress.h"
+#include "common/wire/snappy_framing.h"
+#include "common/wire/wire.h"
 
 enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT = 27 };
 

@@ -1,8 +1,10 @@
 /* A v0 or v1 message starts with an int64 offset, an int32 length, the CRC-32 of the remaining
  * bytes, and the magic byte. */
-#include "common/wire/batch.h"
+#include "common/wire/legacy_message.h"
 
 #include <zlib.h>
+
+#include "common/wire/batch.h"
 
 enum { LENGTH_AT = 8, CRC_AT = 12, MAGIC_AT = 16, MIN_LENGTH_BYTES = 14 };
 

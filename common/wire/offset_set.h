@@ -1,7 +1,7 @@
 /* A set of record offsets within a fixed range, at one bit per offset of the range. */
 #pragma once
 
-#include "common/wire/batch.h"
+#include "common/base/prelude.h"
 
 enum { OFFSET_SET_WORD_BITS = 64 };
 
@@ -38,8 +38,3 @@ static inline bool offset_set_contains(const struct offset_set *set, int64_t off
     return offset_set_covers(set, offset) &&
            (set->words[bit / OFFSET_SET_WORD_BITS] >> bit % OFFSET_SET_WORD_BITS & 1);
 }
-
-/* Skips the iterator's next records while their offsets are in `set`, several times faster than
- * record_iterator_next. Skipped records are not validated. The function may stop early, so the
- * record that follows can still be in `set`. */
-void record_iterator_skip_offsets(struct record_iterator *w, const struct offset_set *set);

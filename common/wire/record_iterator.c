@@ -2,6 +2,9 @@
  *
  * `in` covers the decompressed bytes that are in memory. For a compressed stream it is a window
  * that is refilled as parsing proceeds, so a field may span any number of windows. */
+#include "common/wire/record_iterator.h"
+
+#include "common/wire/decompress.h"
 #include "common/wire/offset_set.h"
 #include "common/wire/short_record.h"
 

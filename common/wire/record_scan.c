@@ -1,4 +1,6 @@
-/* The hot spot of produce validation: a loop over consecutive short records. */
+#include "common/wire/record_scan.h"
+
+#include "common/wire/record_iterator.h"
 #include "common/wire/short_record.h"
 
 struct record_run record_iterator_scan(const struct record_iterator *w)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "common/base/list.h"
+#include "common/wire/kafka_error.h"
 
 struct arena;
 struct buf;

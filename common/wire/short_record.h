@@ -3,7 +3,7 @@
  * record that this parser declines, valid or not. Private to the wire module. */
 #pragma once
 
-#include "common/wire/batch.h"
+#include "common/base/prelude.h"
 
 /* A record is parsed only if this many readable bytes follow it. At most the attributes byte and
  * three short varints are read between two bounds checks. */

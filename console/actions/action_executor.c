@@ -8,8 +8,12 @@
 #include "console/actions/action_executor.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/partition_requests.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/actions/journal/journal.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/clock.h"
+#include "console/model/healing.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 

@@ -2,7 +2,6 @@
  * journal, then sends it to the cluster. */
 #pragma once
 
-#include "console/actions/journal/journal.h"
 #include "console/actions/engine/admin_request.h"
 
 struct executor {

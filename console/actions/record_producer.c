@@ -6,6 +6,7 @@
 #include "common/base/murmur2.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal/journal.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/clock.h"
 #include "console/records/topic_client.h"
 

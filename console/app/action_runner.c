@@ -8,11 +8,16 @@
 
 #include <signal.h>
 
-#include "console/actions/engine/action_ops.h"
-#include "console/cluster/identify_contexts.h"
+#include "common/wire/kafka_error.h"
 #include "console/actions/action_executor.h"
-#include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/actions/engine/undo.h"
+#include "console/app/plan_files.h"
 #include "console/app/print_action.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"
 

@@ -2,7 +2,6 @@
  */
 #pragma once
 
-#include "console/actions/journal/journal.h"
 #include "console/app/options.h"
 
 /* The exit statuses of commands that change the cluster. */

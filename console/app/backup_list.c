@@ -1,8 +1,10 @@
-#include "console/app/commands.h"
+#include "console/app/backup_list.h"
 
-#include "console/app/json_output.h"
+#include "console/app/csv_output.h"
 #include "console/cluster/session.h"
+#include "console/model/gaps.h"
 #include "console/model/json_strings.h"
+#include "console/term/column.h"
 
 struct backup_listing {
     struct arena arena;

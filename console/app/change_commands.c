@@ -1,6 +1,8 @@
 #include "console/actions/journal/change_history.h"
-#include "console/app/print_view_once.h"
+#include "console/actions/journal/journal.h"
+#include "console/app/action_runner.h"
 #include "console/app/commands.h"
+#include "console/app/print_view_once.h"
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {

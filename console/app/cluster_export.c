@@ -3,11 +3,16 @@
  *
  * Failure modes: without metadata, nothing is printed. Anything else that is missing is listed in
  * the manifest and on standard error, and the exit status is 3. */
+#include "common/acl/acl.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/admin_request.h"
+#include "console/app/action_runner.h"
 #include "console/app/commands.h"
-
+#include "console/cluster/poller.h"
 #include "console/cluster/session.h"
-#include "console/manifest/manifest.h"
+#include "console/manifest/export.h"
 #include "console/model/json_strings.h"
+#include "console/model/security.h"
 
 enum { TIMEOUT_PER_TOPIC_MS = 10, GAPS_SHOWN = 10 };
 

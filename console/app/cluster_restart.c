@@ -7,11 +7,16 @@
 
 #include <unistd.h>
 
+#include "console/actions/journal/journal.h"
+#include "console/app/action_runner.h"
+#include "console/app/commands.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
-#include "console/app/commands.h"
+#include "console/app/restart_leaders.h"
 #include "console/model/json_strings.h"
 #include "console/model/outage.h"
+#include "console/restart/restart_command.h"
+#include "console/restart/restart_journal.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000, MAX_OBSTACLES = 10 };
 

@@ -1,35 +1,12 @@
-#include "console/app/commands.h"
+#include "console/app/command_table.h"
 
+#include "console/actions/kinds/kinds.h"
+#include "console/app/backup_list.h"
+#include "console/app/commands.h"
 #include "console/app/print_view_once.h"
 #include "console/app/registry_session.h"
+#include "console/manifest/apply.h"
 #include "console/ui/commands.h"
-
-extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
-    action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
-    action_cluster_config, action_cordon, action_create_share_group, action_downgrade_feature,
-    action_drain, action_elect, action_empty_dir, action_evacuate, action_group_config,
-    action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
-    action_policy_delete, action_policy_set, action_quorum_voter, action_quota_delete,
-    action_quota_set, action_reassign, action_reset_matching, action_restore, action_resume,
-    action_set_leader, action_skip_damage, action_spread, action_subscription_config,
-    action_throttle, action_token_create, action_token_expire, action_token_renew,
-    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
-    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
-    action_unregister, action_upgrade_feature, action_user_block, action_user_unblock,
-    action_user_create, action_user_delete, action_user_set_password;
-
-extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
-    action_reset_file, action_unclean_file, action_backup_claim, action_backup_restore,
-    action_backup_take_over, action_topic_purge, action_topic_undelete, action_schema_level,
-    action_schema_register;
-
-extern const struct action_ops action_begin_maintenance, action_end_maintenance,
-    action_healing_accept, action_healing_cancel, action_healing_pause, action_healing_resume;
-
-extern const struct action_ops action_connector_config, action_connector_create,
-    action_connector_delete, action_connector_offsets, action_connector_pause,
-    action_connector_reset, action_connector_restart, action_connector_resume,
-    action_connector_stop;
 
 #define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|rebalance [BROKER]"
 #define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."

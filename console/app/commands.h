@@ -1,9 +1,18 @@
 /* The functions that the rows of the command table name, grouped by the file that defines them. */
 #pragma once
 
-#include "console/app/action_runner.h"
-#include "console/records/scanner.h"
-#include "console/restart/restart_steps.h"
+#include "common/base/prelude.h"
+
+struct command_call;
+struct model;
+struct options;
+struct query;
+struct record_options;
+struct scan_report;
+struct scanner;
+struct ui;
+struct view;
+struct view_target;
 
 /* The commands that run one action from the shell. */
 /* Runs the command, prints its plan and outcome, and returns its exit status. */
@@ -124,7 +133,7 @@ enum err topic_copy_prepare(struct options *o, struct err_text *text);
 int topic_copy_run(const struct options *o);
 
 /* Implements `topic produce`, which sends one record per argument or line of standard input. */
-/* Returns one of the exit codes of commands.h. */
+/* Returns one of the exit codes of action_runner.h. */
 int topic_produce_run(const struct options *o);
 /* Applies read.only, protected and --confirm. `cluster_id` is NULL until a broker has responded.
  * Sets `error` if it returns false. */
@@ -141,34 +150,7 @@ struct json_t;
 
 enum err what_if_prepare(struct options *o, struct err_text *text);
 /* Returns CHECK_OK if nothing would be affected, CHECK_CRITICAL if something would, and otherwise
- * CHECK_UNKNOWN (commands.h). */
+ * CHECK_UNKNOWN. */
 int what_if_run(const struct options *o);
 /* The part of json_document() for the what-if view. */
 struct json_t *what_if_json(const struct model *m, const struct view_target *target);
-
-/* `backup list` and `topic list-deleted`, whose data is not part of a snapshot. They return the
- * exit status: 0, 1 if the backup has a problem, or 3 if nothing could be listed. */
-
-int backup_list_run(const struct options *o);
-int backup_list_deleted_topics(const struct options *o);
-/* `user list-blocked` returns 1 if a node has not confirmed the list. */
-int backup_list_blocked_users(const struct options *o);
-
-/* Moves a broker's leaders away and back during a rolling restart, with the actions of
- * `broker evacuate` and `change undo`. The journal records them as steps of the restart.
- *
- * Both functions may be repeated after an interruption. On failure they return false and set
- * run->error. */
-
-bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node,
-                              const struct options *o);
-/* Sets node->unrestored. */
-bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
-                             const struct options *o);
-
-/* The table of all commands. It drives parsing, dispatch, Tab completion, the help screen, --help
- * and the manual page, so a new command needs only a row. */
-
-extern const struct grammar command_table;
-/* What `barnabas` does without a command. Its name is "". */
-extern const struct command command_table_default;

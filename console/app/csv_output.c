@@ -1,8 +1,10 @@
+#include "console/app/csv_output.h"
+
 #include "common/base/utf8.h"
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"
 #include "console/model/json_strings.h"
-#include "console/model/connect.h"
+#include "console/term/column.h"
 
 /* Where the JSON of a view that has no `fields` keeps the rows. */
 static const struct source {

@@ -1,9 +1,10 @@
 /* Predicts what a topic will do with records that bring their own timestamps and partitions. */
 #pragma once
 
-#include "console/actions/record_producer.h"
 #include "console/app/options.h"
 #include "console/cluster/session.h"
+
+struct record_producer;
 
 struct destination {
     const struct record_options *options;

@@ -1,11 +1,12 @@
-#include "console/app/interactive_main_loop.h"
+#include "console/app/export_table.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "console/app/commands.h"
+#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
-#include "console/app/print_view_once.h"
+#include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"
 #include "console/app/registry_session.h"
 #include "console/model/json_strings.h"

@@ -1,12 +1,14 @@
 #include "console/app/commands.h"
-
 #include "console/app/json_output.h"
+#include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
+#include "console/model/advice.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
 #include "console/model/group_progress.h"
 #include "console/model/outage.h"
-#include "console/app/print_action.h"
-#include "console/model/advice.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */

@@ -1,7 +1,8 @@
-#include "console/app/commands.h"
-
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
+#include "console/app/command_table.h"
+#include "console/app/commands.h"
+#include "console/app/options.h"
 #include "console/cluster/config/client_config.h"
 
 static const char *help_of(const struct option_row *row)

@@ -8,17 +8,22 @@
 
 #include <signal.h>
 
-#include "console/app/multi_cluster_monitor.h"
+#include "console/actions/action_executor.h"
+#include "console/actions/journal/journal.h"
+#include "console/actions/journal/journal_notices.h"
+#include "console/app/command_table.h"
 #include "console/app/commands.h"
+#include "console/app/export_table.h"
+#include "console/app/multi_cluster_monitor.h"
+#include "console/app/poll_priorities.h"
+#include "console/app/record_session.h"
+#include "console/app/recording_playback.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"
-#include "console/actions/action_executor.h"
-#include "console/cluster/identify_contexts.h"
-#include "console/app/record_session.h"
+#include "console/model/recording/recording.h"
 #include "console/ui/commands.h"
-#include "console/app/recording_playback.h"
-#include "console/app/print_view_once.h"
-#include "console/actions/journal/change_history.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250 };
 

@@ -28,9 +28,3 @@ struct app_driver {
 };
 int app_run_with_driver(struct options *o, const struct app_driver *driver,
                         char next[APP_NEXT_BYTES]);
-
-/* Exports rows from the current view to the clipboard or to a file. */
-
-/* Carries out a clipboard copy (ui->copy) or file export (ui->write_to) that the user requested,
- * and clears those fields. The result appears in the UI's message line. */
-void export_run_pending(struct ui *ui, struct screen *screen);

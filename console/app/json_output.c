@@ -2,15 +2,18 @@
 
 #include <jansson.h>
 
-#include "console/app/commands.h"
-#include "console/model/json_strings.h"
+#include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
-#include "console/actions/engine/kafka_command.h"
+#include "console/app/commands.h"
+#include "console/model/client_groups.h"
+#include "console/model/connect.h"
+#include "console/model/healing.h"
+#include "console/model/json_strings.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
-#include "console/model/connect.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
 {

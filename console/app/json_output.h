@@ -30,10 +30,3 @@ void json_print_check(const struct model *m, enum model_health health, const cha
 /* Prints an admin command's planned changes and result as JSON. `status` is the exit status (0 to
  * 3). `ending` is the message to print if the action did not run to an outcome, as in a dry run. */
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to);
-
-/* CSV output of views (RFC 4180). It has the names and values of their JSON; see docs/json.md. */
-/* Prints a header and the rows of a loaded view that has JSON. The view's filter and order apply if
- * v->ops->fields is set. If the listing is incomplete, a last column has the reasons, and there is
- * at least one row. */
-void csv_print(const struct view *v, const struct gaps *gaps, FILE *to);
-struct json_t *json_of_view(const struct view *v); /* Returns those rows as a new array. */

@@ -1,5 +1,6 @@
-#include "console/app/record_session.h"
+#include "console/app/key_session.h"
 
+#include "console/app/record_session.h"
 #include "console/records/scanner.h"
 
 static void on_record(void *ctx, const struct message *m)

@@ -1,4 +1,6 @@
-#include "console/app/print_view_once.h"
+#include "console/app/listing_gaps.h"
+
+#include "console/model/backup.h"
 
 /* What each view needs besides the success of the requests for its view_ops.parts. */
 static const unsigned needs[VIEW_COUNT] = {

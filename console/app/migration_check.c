@@ -1,7 +1,8 @@
 #include <unistd.h>
 
 #include "console/app/commands.h"
-#include "console/migration/report.h"
+#include "console/app/options.h"
+#include "console/migration/survey.h"
 #include "console/model/json_strings.h"
 
 enum { INDENT = 11, COLUMNS = 80, OBJECTS_SHOWN = 8 };

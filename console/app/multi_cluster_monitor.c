@@ -2,11 +2,12 @@
 
 #include <uv.h>
 
-#include "console/model/clock.h"
-#include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/cluster/poller.h"
+#include "console/model/clock.h"
 #include "console/model/connect.h"
+#include "console/model/group_causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 

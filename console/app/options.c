@@ -3,7 +3,8 @@
 #include <getopt.h>
 
 #include "common/base/ini.h"
-#include "console/app/commands.h"
+#include "console/app/command_table.h"
+#include "console/model/units.h"
 
 enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
 

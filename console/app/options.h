@@ -2,6 +2,7 @@
 #pragma once
 
 #include "console/cluster/config/cluster_context.h"
+#include "console/model/command.h"
 #include "console/ui/ui.h"
 
 enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV, FORMAT_RAW };

@@ -1,10 +1,10 @@
-#include "console/app/print_action.h"
+#include "console/app/plan_files.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/secrets/secrets.h"
-#include "console/actions/engine/action_ops.h"
+#include "common/secrets/read_file.h"
+#include "console/actions/engine/kafka_command.h"
 
 static bool has_other_contents(const char *path, const char *contents)
 {

@@ -1,4 +1,6 @@
-#include "console/app/print_view_once.h"
+#include "console/app/poll_priorities.h"
+
+#include "console/term/column.h"
 
 /* Gives priority to the partitions or groups on screen. */
 static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)

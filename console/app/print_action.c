@@ -3,8 +3,11 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/undo.h"
 #include "console/model/advice.h"
 #include "console/model/connector_secrets.h"
 

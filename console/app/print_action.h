@@ -1,6 +1,7 @@
 /* Prints an action's preview and progress on the command line. */
 #pragma once
 
+#include "console/actions/engine/action.h"
 #include "console/app/options.h"
 
 /* What has been printed so far. Zero-initialize it. */
@@ -28,10 +29,3 @@ const char *print_connection_options(const struct target *t, struct arena *arena
 void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to);
 /* Prints the commands that resume or undo the action, as far as they apply. */
 void print_next_commands(const struct action *a, const struct options *o, FILE *to);
-
-/* Writes the files of --save-plan and --save-rollback, in the formats of Kafka's tools. */
-/* Writes and syncs the plan of `a`, or the state before it if `rollback` is set. Does nothing if
- * `path` is NULL. A rollback never replaces a file with other contents, because a repeated command
- * would lose the original state. On failure, returns false and sets `text`. */
-bool plan_files_save(const struct action *a, bool rollback, const char *path,
-                     struct err_text *text);

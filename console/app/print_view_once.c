@@ -2,21 +2,27 @@
 
 #include <unistd.h>
 
-#include "console/cluster/identify_contexts.h"
-#include "console/app/multi_cluster_monitor.h"
-#include "console/cluster/session.h"
-#include "console/model/broker_status.h"
-#include "console/app/recording_playback.h"
+#include "console/actions/journal/journal_notices.h"
+#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
-#include "console/model/group_progress.h"
-#include "console/model/json_strings.h"
-#include "console/ui/views/command_target.h"
-#include "console/ui/views/security.h"
-#include "console/model/transactions.h"
-#include "console/actions/journal/change_history.h"
+#include "console/app/listing_gaps.h"
+#include "console/app/multi_cluster_monitor.h"
+#include "console/app/poll_priorities.h"
+#include "console/app/recording_playback.h"
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
+#include "console/cluster/identify_contexts.h"
+#include "console/cluster/session.h"
+#include "console/model/broker_status.h"
 #include "console/model/clock.h"
+#include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
+#include "console/model/group_progress.h"
+#include "console/model/json_strings.h"
+#include "console/model/recording/recording.h"
+#include "console/model/transactions.h"
+#include "console/ui/views/command_target.h"
+#include "console/ui/views/security.h"
 
 struct once {
     const struct options *options;

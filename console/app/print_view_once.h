@@ -4,7 +4,6 @@
 
 #include "console/app/options.h"
 #include "console/cluster/poller.h"
-#include "console/model/gaps.h"
 
 enum { ONCE_ERROR_BYTES = 700 };
 
@@ -43,20 +42,3 @@ int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        char why[ONCE_ERROR_BYTES]);
 /* Prints the header lines and the table of a loaded view. */
 void print_view_table(struct view *v, FILE *out);
-
-/* Relates the views to model/gaps.h, for the list and describe commands and for exports. */
-
-/* Returns what the view lacks. `more_parts` are the categories that are printed along with it. */
-struct gaps listing_gaps_find(const struct model *m, const struct view_target *target,
-                              unsigned more_parts);
-/* Prints the line that ends an incomplete table, or nothing. */
-void listing_gaps_print_footer(const struct gaps *gaps, FILE *to);
-
-/* The poller samples the whole cluster. This file adds what the current screen and action need:
- * priority for their partitions and groups, and the listings that are read only on demand. */
-
-/* Returns the scope for a terminal that is `rows` lines
- * high. The caller must free the result or pass it to poll_set_scope(). */
-struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
-/* Adds the configs, log levels or features that a view shows. */
-void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_target *view);

@@ -1,5 +1,5 @@
 #include "console/app/commands.h"
-
+#include "console/app/options.h"
 #include "console/ui/commands.h"
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)

@@ -1,8 +1,9 @@
-#include "console/app/record_output.h"
+#include "console/app/record_input.h"
 
 #include <jansson.h>
 
 #include "console/model/clock.h"
+#include "console/model/command.h"
 
 #define HEADER_FIELDS "key key_hex value value_hex"
 #define RECORD_FIELDS                                                                              \

@@ -1,6 +1,8 @@
 #include "console/app/recording_playback.h"
 
 #include "console/actions/journal/journal_files.h"
+#include "console/model/recording/recording.h"
+#include "console/model/time_format.h"
 
 enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 

@@ -2,7 +2,6 @@
  * live session or with --replay. */
 #pragma once
 
-#include "console/model/recording/recording.h"
 #include "console/ui/ui.h"
 
 struct playback {

@@ -4,6 +4,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/list.h"
+#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/record_session.h"
 #include "console/cluster/registry_api.h"

@@ -1,6 +1,9 @@
-#include "console/app/commands.h"
+#include "console/app/restart_leaders.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/journal/journal.h"
+#include "console/app/action_runner.h"
+#include "console/app/command_table.h"
 #include "console/model/clock.h"
 
 /* An action sends nothing if the cluster changes while its plan is checked, as a busy one may. */

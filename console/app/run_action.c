@@ -1,11 +1,15 @@
-#include "console/app/commands.h"
-
 #include <unistd.h>
 
+#include "common/secrets/read_file.h"
+#include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/journal/journal.h"
+#include "console/app/action_runner.h"
+#include "console/app/commands.h"
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"
-#include "console/cluster/config/connection_options.h"
+#include "console/cluster/config/password_source.h"
 #include "console/model/clock.h"
 
 static void print_outcome(const struct action_run *run, FILE *to)

@@ -2,6 +2,7 @@
 
 #include "console/app/record_session.h"
 #include "console/records/record_decoder.h"
+#include "console/records/schema_text.h"
 
 static void cancel(struct schema_session *session)
 {

@@ -1,7 +1,9 @@
 #include "console/app/commands.h"
 
+#include "console/app/command_table.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/model/command_completion.h"
 
 enum { MAX_WORDS = 64, MAX_CONTEXTS = 64, CLUSTER_TIMEOUT_MS = 1000 };
 

@@ -1,6 +1,6 @@
-#include "console/app/commands.h"
-
 #include "common/wire/kafka_error.h"
+#include "console/app/commands.h"
+#include "console/app/options.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 

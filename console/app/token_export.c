@@ -1,7 +1,7 @@
-#include "console/app/commands.h"
-
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "console/app/commands.h"
+#include "console/app/options.h"
 #include "console/cluster/responses/tokens.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"

@@ -9,6 +9,8 @@
 #include "console/app/record_output.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"
+#include "console/model/meter.h"
+#include "console/records/scanner.h"
 #include "console/records/topic_client.h"
 
 enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_RECORDS = 10, MAX_GAP_LINES = 20 };

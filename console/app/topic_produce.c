@@ -1,9 +1,12 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "console/app/destination.h"
-#include "console/app/record_output.h"
+#include "console/actions/record_producer.h"
+#include "console/app/action_runner.h"
 #include "console/app/commands.h"
+#include "console/app/destination.h"
+#include "console/app/record_input.h"
+#include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 #include "console/records/topic_client.h"
 

@@ -1,9 +1,12 @@
 #include <jansson.h>
 
 #include "console/app/commands.h"
+#include "console/app/options.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 #include "console/records/record_decoder.h"
+#include "console/records/scanner.h"
+#include "console/records/schema_text.h"
 
 /* The end of a partition can hold tombstones, which have no schema. */
 enum { LAST_RECORDS = 20 };

@@ -3,10 +3,12 @@
 #include <uv.h>
 
 #include "common/base/list.h"
+#include "common/net/net.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/response_limits.h"
 
 /* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
  * 100,000 partitions is smaller than 20 MB. */

@@ -26,7 +26,5 @@ bool connect_poller_is_loading(const struct connect_poller *p);
  * as unavailable. */
 void connect_poller_apply(const struct connect_poller *p, struct model *draft, bool is_final);
 
-/* Returns the one that the Kafka poller runs for poll_scope.connect, or NULL. */
-const struct connect_poller *poll_connect_poller(const struct poll *p);
 /* Returns the UNMASKED cause of a failure. Unlike r->message, it quotes any secret intact. */
 const char *connect_parse_error(struct arena *arena, const struct rest_response *r);

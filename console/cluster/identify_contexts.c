@@ -3,7 +3,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/config.h"
+#include "common/secrets/read_file.h"
 #include "common/wire/messages.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/session.h"
 #include "console/model/state_directory.h"

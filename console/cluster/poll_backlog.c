@@ -6,6 +6,7 @@
  * once its record is known. Failures leave the backlog unknown. */
 
 #include "console/cluster/poller_internal.h"
+#include "console/model/freshness.h"
 #include "console/model/tiering.h"
 
 enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };

@@ -2,9 +2,11 @@
  * metadata and offsets. */
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "console/model/clock.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
 #include "console/model/dir_contents.h"
+#include "console/model/freshness.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 

@@ -6,9 +6,12 @@
  * serving its old metadata. Each further poll tries another broker, in case only one is isolated.
  * The quorum counts as lost after POLL_QUORUM_LOST_MS without a response from a leader. */
 #include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/backup.h"
 #include "console/model/clock.h"
+#include "console/model/freshness.h"
 #include "console/model/healing.h"
 
 static void choose_forwarder(struct poll *p)

@@ -5,6 +5,7 @@
  * Failure modes: the groups of a broker that does not respond keep their last values. */
 
 #include "common/wire/kafka_error.h"
+#include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
 #include "console/model/group_type.h"

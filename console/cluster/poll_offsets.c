@@ -4,7 +4,9 @@
  * all, and reads the leader's log end, the followers' log ends and the high watermark in that
  * order. Failure modes: a broker that is down or still owes a response is skipped, and its last
  * offsets stay in the snapshot with the time at which they were read. */
+#include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/clock.h"
 
 /* Special values of the ReplicaId field in a ListOffsets request. */

@@ -9,7 +9,9 @@
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 
 #include "common/base/version.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 

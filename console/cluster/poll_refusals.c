@@ -9,6 +9,7 @@
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
 

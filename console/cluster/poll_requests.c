@@ -1,8 +1,9 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
-#include "console/model/clock.h"
-#include "console/cluster/poller_internal.h"
 #include "common/wire/acl_operations.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
 
 /* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
  * controller. */

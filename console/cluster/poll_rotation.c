@@ -1,4 +1,4 @@
-#include "console/cluster/poller_internal.h"
+#include "console/cluster/poll_rotation.h"
 
 void rotation_select(struct rotation *r, const uint32_t *costs, size_t count, int64_t budget,
                      uint8_t *marks, uint8_t flag)

@@ -3,6 +3,7 @@
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tokens.h"

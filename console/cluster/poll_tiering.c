@@ -2,6 +2,8 @@
  * meet, and whether a new follower skips the segments that are in both. These values explain the
  * sizes of replicas, so they are read in the same polls. Failures leave them as they were. */
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/list_offsets_builder.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/tiering.h"
 
 static void on_tiered_offsets(struct call *c, const void *response)

@@ -6,6 +6,7 @@
 #include "common/acl/acl.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/clock.h"
 
 enum { SWEEP_PARTITIONS = 1000, SWEEP_EVERY_MS = 5000, MAX_IDS_PER_BROKER = 1000 };

@@ -9,10 +9,13 @@
  * requests in flight. */
 #include "console/cluster/poller.h"
 
-#include "console/model/clock.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/clients.h"
+#include "console/model/clock.h"
+#include "console/model/rate_and_lag_trends.h"
 
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
 {

@@ -2,9 +2,12 @@
 
 #include <fnmatch.h>
 
+#include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
+#include "console/model/backup.h"
 #include "console/model/security_syntax.h"
+#include "console/model/time_format.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
 

@@ -2,11 +2,10 @@
 #pragma once
 
 #include "common/client/conn.h"
-#include "common/wire/backup.h"
 #include "common/wire/messages.h"
 #include "common/wire/restore.h"
-#include "console/model/backup.h"
-#include "console/model/security.h"
+#include "console/model/model.h"
+#include "console/model/text_format.h"
 
 enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 

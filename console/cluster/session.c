@@ -1,5 +1,8 @@
 #include "console/cluster/session.h"
 
+#include "console/cluster/admin_client.h"
+#include "console/cluster/poller.h"
+
 void session_open(struct session *s, const struct session_events *events, void *ctx)
 {
     *s = (struct session){.ctx = ctx};

@@ -7,9 +7,11 @@
 
 #include <uv.h>
 
-#include "console/cluster/admin_client.h"
+#include "common/client/cluster.h"
 #include "console/cluster/config/cluster_context.h"
-#include "console/cluster/poller.h"
+#include "console/model/text_format.h"
+
+struct model;
 
 enum { SESSION_MAX_SIGNALS = 6 };
 

@@ -10,7 +10,10 @@
 
 #include <unistd.h>
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/freshness.h"
 #include "console/model/security_syntax.h"
 
 enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };

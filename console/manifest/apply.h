@@ -2,7 +2,8 @@
  * apply_plan.c computes the difference, and apply_requests.c validates and sends it. */
 #pragma once
 
-#include "console/actions/kinds/alter_security.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/policy_preview.h"
 #include "console/manifest/manifest.h"
 
 /* A row is named "topic NAME", "config TOPIC KEY", or like its ACL or quota. */
@@ -58,3 +59,5 @@ struct apply_row {
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                 struct err_text *text);
 void apply_send(struct admin_request *r, const struct action *a);
+
+extern const struct action_ops action_apply;

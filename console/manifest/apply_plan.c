@@ -1,6 +1,11 @@
 /* Plans `cluster apply`: one row for each difference between a manifest and the cluster. A
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
 
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/alter_configs.h"
+#include "console/actions/kinds/alter_security.h"
+#include "console/actions/kinds/policy_preview.h"
 #include "console/manifest/apply.h"
 #include "console/model/config_value.h"
 

@@ -4,6 +4,9 @@
  * validate, so the operator's authorized operations (KIP-430) are checked for them instead. */
 
 #include "common/wire/acl_operations.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/kinds/alter_security.h"
+#include "console/actions/kinds/resource_requests.h"
 #include "console/manifest/apply.h"
 
 /* Kafka's controller refuses a request that takes more than 10,000 metadata records. */

@@ -1,7 +1,8 @@
-#include "console/manifest/manifest.h"
+#include "console/manifest/export.h"
 
 #include <yaml.h>
 
+#include "console/manifest/manifest.h"
 #include "console/model/json_strings.h"
 #include "console/model/security_syntax.h"
 

@@ -1,5 +1,6 @@
 #include "console/manifest/manifest.h"
 
+#include "console/actions/engine/action_ops.h"
 #include "console/manifest/yaml_reader.h"
 #include "console/model/security_syntax.h"
 

@@ -2,9 +2,8 @@
  * topics, topic configs, ACLs, quotas and policies. The guide describes its format. */
 #pragma once
 
-#include <jansson.h>
-
 #include "console/actions/kinds/config_list.h"
+#include "console/model/security.h"
 
 struct manifest_config {
     struct config_change change;
@@ -57,12 +56,3 @@ bool manifest_prefix_covers_entry(const char *prefix, const struct security_entr
 /* Returns true for a list of throttled replicas. It belongs to a reassignment and names this
  * cluster's brokers, so it is neither exported nor pruned. */
 bool manifest_ignores_config(const struct model_setting *s);
-
-/* Turns a snapshot into a manifest; see manifest.h. */
-
-/* Returns the objects that `prefix` covers, in a stable order; the caller owns the result. `m`
- * needs the topics' overrides, the ACLs and the quotas. If anything is missing, the key
- * "incomplete" lists the reasons, starting with `known_gap` unless that is NULL. */
-json_t *export_manifest(const struct model *m, const char *prefix, const char *known_gap);
-/* Returns false if writing fails. */
-bool export_print_yaml(json_t *manifest, FILE *to);

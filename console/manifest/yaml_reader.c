@@ -1,7 +1,7 @@
 #include "console/manifest/yaml_reader.h"
 
 #include "common/base/utf8.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 #include "console/model/command.h"
 
 enum {

@@ -1,4 +1,4 @@
-#include "console/migration/report.h"
+#include "console/migration/rules.h"
 
 #include <fnmatch.h>
 

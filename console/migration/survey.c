@@ -4,14 +4,18 @@
  *
  * Failure modes: Kafka filters some lists by the user's permissions without reporting an error, so
  * the survey also establishes that each such list is complete. */
+#include "console/migration/survey.h"
 
 #include <arpa/inet.h>
 
 #include "common/acl/acl.h"
 #include "common/base/version.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
-#include "common/wire/reflection.h"
+#include "console/cluster/admin_client.h"
+#include "console/migration/rules.h"
 #include "console/migration/survey_internal.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };

@@ -1,9 +1,11 @@
 /* A survey sends one request at a time and waits for the response. */
 #pragma once
 
-#include "common/wire/kafka_error.h"
+#include "common/wire/wire.h"
 #include "console/cluster/session.h"
-#include "console/migration/report.h"
+
+struct describe_configs_request_resource;
+struct metadata_response;
 
 struct survey {
     struct session *session;

@@ -1,3 +1,5 @@
+#include "common/wire/kafka_error.h"
+#include "console/migration/rules.h"
 #include "console/migration/survey_internal.h"
 
 enum { CONFIGS_PER_REQUEST = 200 };

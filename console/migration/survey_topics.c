@@ -1,3 +1,5 @@
+#include "common/wire/kafka_error.h"
+#include "console/migration/rules.h"
 #include "console/migration/survey_internal.h"
 
 enum { EARLIEST_TIMESTAMP = -2, MAGIC_POSITION = 16, LAST_FETCH_BY_NAME = 12 };

@@ -1,6 +1,7 @@
 #include "console/model/backup.h"
 
 #include "console/model/broker_status.h"
+#include "console/model/group_causes.h"
 
 int backup_compare_restores(const void *left, const void *right)
 {

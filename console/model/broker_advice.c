@@ -1,3 +1,5 @@
+#include "console/model/broker_advice.h"
+
 #include "console/model/advice.h"
 #include "console/model/healing.h"
 

@@ -1,4 +1,7 @@
+#include "console/model/broker_pauses.h"
+
 #include "console/model/broker_status.h"
+#include "console/model/freshness.h"
 
 enum {
     /* An outage counts at least this much: one quick restart is no warning, but two are. */

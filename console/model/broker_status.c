@@ -1,6 +1,8 @@
 #include "console/model/broker_status.h"
 
-#include "console/model/totals.h"
+#include "console/model/broker_pauses.h"
+#include "console/model/freshness.h"
+#include "console/model/throughput.h"
 
 enum {
     /* A measurement is slow from these limits on. From half of them, it prolongs a warning. */

@@ -3,8 +3,11 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
+#include "console/model/broker_advice.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
+#include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/security.h"
 

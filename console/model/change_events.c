@@ -3,11 +3,12 @@
  * Brokers, topics, groups, the quorum, and each partition's leader, ISR and replicas are compared.
  * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
  * broker restart does not evict all earlier events. */
+#include "console/model/change_events.h"
+
 #include "console/model/broker_status.h"
+#include "console/model/connect.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/connect.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
  * poll. Further changes are summarized in one event. */

@@ -1,3 +1,5 @@
+#include "console/model/client_groups.h"
+
 #include "console/model/clients.h"
 
 /* Kafka reports a member's host as Java formats an address: "/10.0.0.7". */

@@ -56,7 +56,7 @@ struct client_partition {
 
 struct model_client {
     const char *key;  /* Identifies the client across snapshots. Set by clients_name(). */
-    const char *user; /* NULL for a group member (clients.h), which alone has `group`. */
+    const char *user; /* NULL for a group member (client_groups.h), which alone has `group`. */
     const char *group;
     const char *host;
     /* NULL for the clients of this user and host that the brokers do not count separately. */
@@ -151,14 +151,3 @@ void clients_describe_floods(const struct model *m, struct model_cause *out);
  * produce=". It leaves out a NULL user, and a NULL or empty client id. */
 const char *client_quota_command(struct arena *arena, const char *user, const char *client_id,
                                  enum client_measure measure);
-
-/* Describes consumer group members as clients, which is all that Kafka's APIs reveal about them. */
-/* Returns the client of a member, without partitions. Its user, its connections and its rates are
- * unknown. The result points into `arena` and into the snapshot. */
-struct model_client client_of_member(struct arena *arena, const struct model_group *g,
-                                     const struct model_member *member);
-/* Returns true if the member has the client's client id and host. */
-bool client_is_member(const struct model_client *client, const struct model_member *member);
-/* Returns the clients that the brokers report or, if none does, those of all group members with the
- * rates at which they commit. The result points into `arena` and into the snapshot. */
-const struct model_clients *clients_or_members(struct arena *arena, const struct model *m);

@@ -1,4 +1,4 @@
-#include "console/model/command.h"
+#include "console/model/command_completion.h"
 
 #include "console/model/security.h"
 #include "console/model/transactions.h"

@@ -7,7 +7,7 @@ enum config_unit { CONFIG_UNIT_NONE, CONFIG_UNIT_MS, CONFIG_UNIT_BYTES };
 
 enum config_unit config_value_unit(const char *name);
 /* Formats the value of the config `name` without rounding, as "14d", "1h30m" or "10GiB", which
- * units.c parses back to the same number. Returns false, leaving `out` empty, if the config has no
+ * units.h parses back to the same number. Returns false, leaving `out` empty, if the config has no
  * unit or the number has no simpler form. */
 bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX]);
 /* Returns the non-negative integer that is the whole of `text`, or -1. `text` may be NULL. */

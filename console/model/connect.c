@@ -1,6 +1,7 @@
 #include "console/model/connect.h"
 
 #include "console/model/advice.h"
+#include "console/model/group_causes.h"
 
 const char *const connect_state_names[] = {"RUNNING", "PAUSED",     "STOPPED", "RESTARTING",
                                            "UNKNOWN", "UNASSIGNED", "FAILED"};

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "console/model/causes.h"
-#include "console/model/field_value.h"
 
 /* From best to worst. A state that a later release of Kafka adds is CONNECT_UNKNOWN. */
 enum connect_state {
@@ -84,9 +83,6 @@ struct model_connect {
     struct connect_plugin *plugins;
     int plugin_count;
 };
-
-extern struct field_table connect_fields, connector_fields, connect_offset_fields,
-    connect_plugin_fields;
 
 /* Returns m->connect, or an empty placeholder. */
 const struct model_connect *connect_of(const struct model *m);

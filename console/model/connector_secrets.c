@@ -1,5 +1,6 @@
 #include "console/model/connector_secrets.h"
 
+#include "console/model/json_strings.h"
 #include "console/model/text_format.h"
 
 /* With more than MAX_SCRUBBED_SECRETS, a connector's messages are masked as a whole. */

@@ -5,7 +5,9 @@
  * provider's placeholder, such as ${file:/etc/db:password}, is not a secret (KIP-297). */
 #pragma once
 
-#include "console/model/json_strings.h"
+#include <jansson.h>
+
+#include "common/base/prelude.h"
 
 #define CONNECTOR_SECRET_MASK "[hidden]"
 

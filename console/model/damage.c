@@ -1,5 +1,6 @@
 #include "console/model/damage.h"
 
+#include "console/model/fields.h"
 #include "console/model/tiering.h"
 #include "console/model/advice.h"
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/model/causes.h"
+#include "console/model/group_causes.h"
 
 /* From best to worst. The values are those of the DescribeLogDirs response. */
 enum damage_state {

@@ -2,8 +2,10 @@
  * counts. */
 
 #include "console/model/broker_status.h"
-#include "console/model/group_progress.h"
+#include "console/model/freshness.h"
+#include "console/model/group_outage.h"
 #include "console/model/group_type.h"
+#include "console/model/model.h"
 #include "console/model/outage.h"
 #include "console/model/totals.h"
 

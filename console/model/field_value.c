@@ -1,5 +1,7 @@
 #include "console/model/field_value.h"
 
+#include "console/model/freshness.h"
+
 static struct field_value read_member(const struct field *f, const struct field_source *at)
 {
     const void *member = (const char *)at->item + f->offset;

@@ -3,7 +3,7 @@
  * reports a member that has no row. */
 #pragma once
 
-#include "console/model/model.h"
+#include "common/base/prelude.h"
 
 enum field_kind {
     FIELD_END,
@@ -133,3 +133,9 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
                                         : *(const uint8_t *)at;
 }
 void field_set_number(const struct field *f, void *at, int64_t value);
+
+extern struct field_table connect_fields, connector_fields, connect_offset_fields,
+    connect_plugin_fields;
+
+extern struct field_table registry_subject_fields, registry_version_fields, registry_diff_fields,
+    registry_check_fields;

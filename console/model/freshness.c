@@ -1,4 +1,4 @@
-#include "console/model/model.h"
+#include "console/model/freshness.h"
 
 int64_t model_age_ms(const struct model *m, int64_t read_ms)
 {

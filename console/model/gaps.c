@@ -2,6 +2,7 @@
 
 #include "console/model/clients.h"
 #include "console/model/damage.h"
+#include "console/model/freshness.h"
 #include "console/model/security.h"
 
 struct search {

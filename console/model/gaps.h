@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/model/model.h"
+#include "console/model/text_format.h"
 
 /* The objects whose values a listing shows. */
 enum gap_need {

@@ -1,9 +1,11 @@
-/* Describes the status of a group in words. */
+#include "console/model/group_causes.h"
 
+#include "console/model/advice.h"
 #include "console/model/causes.h"
+#include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
-#include "console/model/advice.h"
 
 static const struct {
     const char *name;

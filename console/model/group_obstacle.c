@@ -1,5 +1,6 @@
-#include "console/model/group_progress.h"
+#include "console/model/group_obstacle.h"
 
+#include "console/model/group_progress.h"
 #include "console/model/topology.h"
 
 static const struct {

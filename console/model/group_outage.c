@@ -1,6 +1,6 @@
-/* Finds the groups that cannot fetch or commit because of a failure in the cluster. Their consumers
- * are not at fault, so they are reported together, under that failure. */
-#include "console/model/group_progress.h"
+#include "console/model/group_outage.h"
+
+#include "console/model/freshness.h"
 
 static bool is_readable(const struct model *m, const struct model_partition *p)
 {

@@ -1,6 +1,7 @@
 /* Consumers commit periodically, so even a healthy group's lag rises between commits and its
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 

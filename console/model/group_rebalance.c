@@ -1,7 +1,7 @@
 /* A KIP-848 member keeps its old epoch until it has revoked the partitions that it must give up.
  * Members at the new epoch that lack partitions wait for those revocations, so they delay the
  * rebalance only when no member has an old epoch. */
-#include "console/model/group_progress.h"
+#include "console/model/group_rebalance.h"
 
 #include "console/model/group_type.h"
 

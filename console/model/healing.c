@@ -1,6 +1,7 @@
 #include "console/model/healing.h"
 
 #include "console/model/fields.h"
+#include "console/model/group_causes.h"
 
 const struct model_healing *model_healing_of(const struct model *m)
 {

@@ -5,6 +5,7 @@
  * health_conditions.h). The same predicate produces the count on the overview screen and filters
  * the detail screen, so the two agree. */
 
+#include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 
 enum {

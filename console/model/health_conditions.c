@@ -1,12 +1,14 @@
 #include "console/model/health_conditions.h"
 
+#include "console/model/backup.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
+#include "console/model/connect.h"
 #include "console/model/damage.h"
+#include "console/model/group_causes.h"
 #include "console/model/healing.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
-#include "console/model/connect.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
 

@@ -1,5 +1,6 @@
-#include "console/model/rate_and_lag_trends.h"
+#include "console/model/lag_history.h"
 
+#include "console/model/freshness.h"
 #include "console/model/totals.h"
 
 void lag_history_append(struct model *draft)

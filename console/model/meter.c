@@ -1,3 +1,5 @@
+#include "console/model/meter.h"
+
 #include "console/model/model.h"
 
 /* Scales value / total to 0..steps, rounding down. */

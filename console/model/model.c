@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 
 #include "common/base/utf8.h"
+#include "console/model/fields.h"
 #include "console/model/group_type.h"
 #include "console/model/connect.h"
 

@@ -13,7 +13,6 @@
 #pragma once
 
 #include "common/base/uuid.h"
-#include "console/model/text_format.h"
 
 #define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */
@@ -66,7 +65,7 @@ enum model_progress {
     MODEL_BLOCKED,     /* The group is waiting at the first offset of an open transaction. */
     MODEL_BELOW_START, /* Records were deleted before the group consumed them. */
     MODEL_BEYOND_END,  /* The committed offset is above the high watermark. */
-    MODEL_NOT_READY    /* Only of a whole group: its members get no work (group_progress.h). */
+    MODEL_NOT_READY    /* Only of a whole group: its members get no work (group_obstacle.h). */
 };
 
 /* The outcome of the latest attempt to fetch one category of cluster data, such as offsets or
@@ -420,8 +419,8 @@ struct model_group {
     struct model_subscription *subscriptions; /* The topics of a share group's members. */
     int subscription_count;
     struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
-    struct lag_history *lag_history; /* See lag_history.c. May be NULL. */
-    struct group_obstacle *obstacle; /* See group_progress.h. NULL if there is none. */
+    struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
+    struct group_obstacle *obstacle; /* See group_obstacle.h. NULL if there is none. */
     int64_t rate_milli;
     int64_t lag_ms; /* The largest time lag of any partition. */
     int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
@@ -626,7 +625,7 @@ struct model {
     int64_t request_rate_milli;
     /* Recent rate_milli values for the sparkline, oldest first. */
     int64_t spark[MODEL_SPARK_POINTS];
-    /* The estimated bytes per second (totals.h) at the same times, or MODEL_UNKNOWN. */
+    /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
     int64_t spark_bytes[MODEL_SPARK_POINTS];
     int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
     int spark_count;
@@ -894,42 +893,3 @@ const struct model_setting *model_broker_setting(const struct model *m, int32_t 
 #define FOR_EACH_PARTITION(p, m)                                                                   \
     FOR_EACH(p##_topic, (m)->topics, (m)->topic_count)                                             \
         FOR_EACH(p, p##_topic->partitions, p##_topic->partition_count)
-
-/* Decides whether the data in a snapshot is current and complete. Views and checks all use
- * these functions, so that none of them presents old or partial data as the cluster's state. */
-
-/* Returns the age at the latest poll of a value read at `read_ms`, or MODEL_UNKNOWN if `read_ms` is
- * 0 (never read). */
-int64_t model_age_ms(const struct model *m, int64_t read_ms);
-/* Returns true if a value read at `read_ms` is old enough that it must be shown with its age. */
-bool model_is_stale(const struct model *m, int64_t read_ms);
-/* The same for a partition's or group's sample. In a large cluster they take turns, so a sample is
- * current until its next turn is overdue. */
-bool model_sample_is_stale(const struct model *m, int64_t read_ms);
-/* Returns the age of the oldest follower or group lag, or MODEL_UNKNOWN if one was never read.
- * Offline partitions, followers on stopped brokers and unauthorized groups do not count. */
-int64_t model_oldest_lag_age_ms(const struct model *m);
-
-/* Returns why a category of data is missing or out of date, or NULL. */
-const char *model_part_error(const struct model *m, enum model_part_id part);
-/* Returns true if that is because the server does not offer it, or the user may not read it. */
-bool model_part_is_refused(const struct model_part *p);
-
-struct model_freshness {
-    int64_t
-        read_ms;   /* When the oldest of the categories was last current, or 0 if none was read. */
-    bool complete; /* False if rows or values may be missing or wrong. */
-    const char *why; /* Why the data is incomplete, or NULL. Valid as long as the snapshot. */
-};
-/* Describes the categories in `parts`, which has one bit per enum model_part_id. */
-struct model_freshness model_freshness_of(const struct model *m, unsigned parts);
-
-/* Returns true if the broker is registered, unfenced and responding to the console. */
-bool model_broker_responds(const struct model *m, int32_t broker);
-/* Returns true if the partition's leader is listed as alive but does not respond to the console. */
-bool model_leader_is_unresponsive(const struct model *m, const struct model_partition *p);
-/* Returns the group's status, or MODEL_PROGRESS_UNKNOWN if its offsets are stale. */
-enum model_progress model_current_progress(const struct model *m, const struct model_group *g);
-
-/* Returns true if the broker's log directories count replicas that ACLs hide from Metadata. */
-bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b);

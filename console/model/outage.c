@@ -1,5 +1,8 @@
 #include "console/model/outage.h"
 
+#include "console/model/freshness.h"
+#include "console/model/text_format.h"
+
 bool outage_includes(const struct outage *o, int32_t node)
 {
     return ARRAY_CONTAINS(o->nodes, o->node_count, node);

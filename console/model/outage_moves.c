@@ -1,7 +1,8 @@
 /* A partition survives if min ISR replicas are on other brokers. The planner chooses the moves that
  * make this true, and the other partitions at risk get advice. */
-#include "console/model/outage_report.h"
+#include "console/model/outage_moves.h"
 
+#include "console/model/outage_report.h"
 #include "console/model/planning.h"
 
 static int needed_replicas(const struct model_partition *p, int replica_count)

@@ -1,5 +1,7 @@
 #include "console/model/outage_report.h"
 
+#include "console/model/freshness.h"
+#include "console/model/outage_moves.h"
 #include "console/model/transactions.h"
 
 static const char offsets_topic[] = "__consumer_offsets";

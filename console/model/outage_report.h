@@ -2,6 +2,7 @@
 #pragma once
 
 #include "console/model/outage.h"
+#include "console/model/text_format.h"
 
 /* The data from which a report is made, with one bit per enum model_part_id. */
 enum {
@@ -66,12 +67,3 @@ void outage_group_text(const struct outage_client_risk *risk, char out[TEXT_MAX]
 void outage_transaction_text(const struct outage_client_risk *risk, char out[TEXT_MAX]);
 /* Appends ids as "1,4,3". */
 void outage_ids_text(const int32_t *ids, int count, char out[TEXT_MAX]);
-
-/* Finds the reassignments that let partitions survive an outage. Used by outage_report.c. */
-/* Sets the assignment or the advice of each of r->partitions, and r->move_count. Allocates in
- * `arena`. */
-void outage_plan_moves(struct outage_report *r, struct arena *arena);
-
-/* Returns true if `p` would survive once all the replicas that its reassignment keeps are in sync,
- * provided that the quorum survives. */
-bool outage_target_survives(const struct outage *o, const struct model_partition *p);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "console/model/field_value.h"
-#include "console/model/model.h"
 
 /* One version of a subject. A value that has not been read is NULL or MODEL_UNKNOWN. */
 struct registry_version {
@@ -30,6 +29,3 @@ struct registry_check {
     bool is_compatible;
     struct field_value reasons;
 };
-
-extern struct field_table registry_subject_fields, registry_version_fields, registry_diff_fields,
-    registry_check_fields;

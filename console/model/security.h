@@ -7,6 +7,7 @@
 #include "common/acl/acl.h"
 #include "common/sasl/mechanism.h"
 #include "console/model/model.h"
+#include "console/model/text_format.h"
 
 #define SECURITY_USER_PREFIX "User:"
 #define SECURITY_EVERYONE    "User:*"

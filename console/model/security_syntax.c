@@ -2,7 +2,9 @@
 
 #include "common/sasl/scram.h"
 #include "common/wire/acl_operations.h"
+#include "console/model/command.h"
 #include "console/model/config_value.h"
+#include "console/model/units.h"
 
 const struct quota_entity_info quota_entities[QUOTA_ENTITIES] = {
     {"user", "user", "users"}, {"client", "client-id", "clients"}, {"ip", "ip", "ips"}};

@@ -5,7 +5,6 @@
  * `arena`. */
 #pragma once
 
-#include "console/model/command.h"
 #include "console/model/security.h"
 
 enum { SECURITY_LINE_BYTES = 1024 };

@@ -1,4 +1,6 @@
-#include "console/model/totals.h"
+#include "console/model/throughput.h"
+
+#include "console/model/model.h"
 
 struct model_throughput model_partition_throughput(const struct model_partition *p)
 {

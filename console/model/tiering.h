@@ -3,7 +3,8 @@
  * and failures come from DescribeStatistics. */
 #pragma once
 
-#include "console/model/backup.h"
+#include "console/model/causes.h"
+#include "console/model/field_value.h"
 
 /* IsInternal is false for this topic, but the remote records of all topics depend on it. */
 #define TIERING_METADATA_TOPIC "__remote_log_metadata"

@@ -1,7 +1,10 @@
+#include "console/model/time_format.h"
+
 #include <time.h>
 
 #include "common/base/iso_duration.h"
 #include "console/model/model.h"
+#include "console/model/units.h"
 
 /* Reads a number of `min_digits` to `max_digits` digits that is at most `max`, and advances. */
 static bool read_number(const char **text, int min_digits, int max_digits, int max, int *out)

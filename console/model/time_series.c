@@ -1,4 +1,6 @@
-#include "console/model/rate_and_lag_trends.h"
+#include "console/model/time_series.h"
+
+#include "console/model/model.h"
 
 enum { RATE_MIN_MS = 500, FIRST_CAPACITY = 4 };
 

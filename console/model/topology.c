@@ -1,5 +1,6 @@
 #include "console/model/topology.h"
 
+#include "console/model/model.h"
 #include "console/model/totals.h"
 
 enum { AMBIGUOUS = -1 };

@@ -4,6 +4,8 @@
 
 #include "console/model/field_value.h"
 
+struct model_group;
+
 /* How a subtopology uses a topic. The first two are its inputs. */
 enum topic_role { TOPIC_SOURCE, TOPIC_REPARTITION_SOURCE, TOPIC_REPARTITION_SINK, TOPIC_CHANGELOG };
 

@@ -1,9 +1,14 @@
 /* Lags and sizes that combine several partitions. Each inherits from its parts whether it is a
  * lower bound and how old it is; see value_add(). They are computed from a snapshot, so they are
- * the same in a recording. throughput.c has the rates. */
+ * the same in a recording. throughput.h has the rates. */
 #pragma once
 
 #include "console/model/field_value.h"
+
+struct model_group;
+struct model_offset;
+struct model_partition;
+struct model_topic;
 
 /* Returns the offsets in the log of a partition for which the group has no commit, or MODEL_NONE
  * if it has one. The consumer's auto.offset.reset decides how many of them it must read. */
@@ -19,22 +24,3 @@ struct field_value totals_group_unread(const struct model_group *g);
 struct field_value totals_follower_lag(const struct model_partition *partitions, int count);
 /* Returns the size of all replicas, in bytes. */
 struct field_value totals_topic_size(const struct model *m, const struct model_topic *t);
-
-/* Produce rates of topics, brokers and the cluster, without replication traffic.
- *
- * The Kafka protocol reports no rates. The record rate is the growth of the logs, so it
- * includes transaction markers and aborted records. The byte rate is an estimate, and should be
- * shown as one: the record rate times the stored (compressed) bytes per offset. A leader that has
- * DescribeStatistics counts the bytes instead. */
-
-struct model_throughput {
-    struct field_value rate_milli; /* Thousandths of a record per second. */
-    struct field_value bytes_in;   /* Per second, from producers. */
-    struct field_value bytes_out;  /* Per second, to consumers. Apache Kafka does not report it. */
-};
-
-struct model_throughput model_partition_throughput(const struct model_partition *p);
-struct model_throughput model_topic_throughput(const struct model_topic *t);
-/* Sums the partitions that `broker` leads, or all partitions for MODEL_NO_BROKER. This visits every
- * partition, so call it when a view loads and not for every cell. */
-struct model_throughput model_broker_throughput(const struct model *m, int32_t broker);

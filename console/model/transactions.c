@@ -1,5 +1,6 @@
 #include "console/model/transactions.h"
 
+#include "console/model/freshness.h"
 #include "console/model/advice.h"
 
 int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status)

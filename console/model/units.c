@@ -1,4 +1,4 @@
-#include "console/model/text_format.h"
+#include "console/model/units.h"
 
 struct unit {
     const char *name;

@@ -1,8 +1,10 @@
 /* Converts Avro's binary encoding to JSON. Source: the Apache Avro 1.12 specification.
  *
  * Records are untrusted, so every length, the nesting and the size of the output have limits. */
+#include "console/records/avro_json.h"
 
 #include "console/records/avro_logical.h"
+#include "console/records/avro_schema.h"
 #include "console/records/json_text.h"
 #include "console/records/message.h"
 

@@ -10,6 +10,7 @@
  * value is not valid for it; the caller then shows the underlying value. */
 #pragma once
 
+#include "common/wire/wire.h"
 #include "console/records/avro_schema.h"
 
 bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struct bytes *out);

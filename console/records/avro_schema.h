@@ -1,11 +1,11 @@
-/* Parses an Avro schema into the types that avro_schema.h decodes with. Source: the Apache
+/* Parses an Avro schema into the types that avro_json.h decodes with. Source: the Apache
  * Avro 1.12 specification.
  *
  * Avro's C library is not used because it discards logical types. Only what decoding with the
  * writer's schema needs is checked, so defaults, aliases and the spelling of names are ignored. */
 #pragma once
 
-#include "common/wire/wire.h"
+#include "common/base/prelude.h"
 
 enum { AVRO_MAX_DEPTH = 200 }; /* The limit on nesting, in a schema and in a datum. */
 
@@ -58,11 +58,3 @@ struct avro_schema {
  * it. The last is the writer's schema. Returns NULL and sets `error` if one is invalid. */
 struct avro_schema *avro_schema_parse(const char *const texts[], int count, struct err_text *error);
 void avro_schema_free(struct avro_schema *schema); /* Accepts NULL. */
-
-/* Converts Avro's binary encoding to JSON. Source: the Apache Avro 1.12 specification. */
-/* Replaces the contents of `out` with the JSON form of one datum. A union appears as its value,
- * bytes as a string such as "0x1f00", and a logical type as avro_logical.h describes. Returns
- * ERR_TOO_LARGE at a limit, and another error unless `data` is exactly one datum of `schema`.
- * `error` then names the cause and the field. */
-enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes data,
-                          struct bytes *out, struct err_text *error);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "common/wire/messages.h"
+#include "common/wire/record_iterator.h"
 #include "console/records/message.h"
 
 enum { BATCH_READER_MAX_BYTES = 256 << 20 }; /* The limit on a batch, compressed or not. */

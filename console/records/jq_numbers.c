@@ -1,4 +1,4 @@
-#include "console/records/jq_worker.h"
+#include "console/records/jq_numbers.h"
 
 #include <float.h>
 #include <math.h>

@@ -1,8 +1,10 @@
-#include "console/records/jq_worker.h"
+#include "console/records/jq_program.h"
 
 #include <jq.h>
 
 #include "console/records/format.h"
+#include "console/records/jq_filter.h"
+#include "console/records/jq_numbers.h"
 #include "console/records/json_text.h"
 
 /* Replaces the functions that make no sense for one record. Definitions before the expression also

@@ -6,6 +6,9 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "console/records/jq_filter.h"
+#include "console/records/jq_program.h"
+
 enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3000, COMPILE_MIB = 512 };
 
 static volatile sig_atomic_t ticks_left;

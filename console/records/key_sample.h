@@ -3,7 +3,9 @@
  * the brokers nothing unless a partition is on screen. It does no I/O. */
 #pragma once
 
-#include "console/records/scan_report.h"
+#include "console/model/text_format.h"
+
+struct message;
 
 enum {
     /* A sample starts this many offsets before the end, and stops early after this many bytes. */

@@ -3,8 +3,10 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 #include "console/records/message.h"
+#include "console/records/protobuf/protobuf_pool.h"
+#include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"
 #include "console/records/protobuf_json.h"
 

@@ -2,6 +2,7 @@
 
 #include "console/records/avro_logical.h"
 #include "console/records/json_text.h"
+#include "console/records/protobuf/protobuf_pool.h"
 
 enum {
     MAX_DEPTH = 100, /* As in Protobuf's own parsers. */

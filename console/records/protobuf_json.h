@@ -11,7 +11,10 @@
  *   Any of an unknown type  {"type_url":"...","value":"0x..."} */
 #pragma once
 
-#include "console/records/protobuf/protobuf_pool.h"
+#include "common/wire/wire.h"
+
+struct protobuf_pool;
+struct protobuf_type;
 
 /* Replaces the contents of `out` with the JSON form of `data`, a message of `type` from `pool`.
  * Returns ERR_TOO_LARGE at a limit on nesting, memory or output, and ERR_CORRUPT for other data.

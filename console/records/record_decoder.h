@@ -47,9 +47,3 @@ enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum
 enum err record_decoder_describe(struct record_decoder *d, const struct message *m,
                                  enum message_part part, int64_t now_ms, struct record_schema *out,
                                  struct err_text *error);
-
-/* Formats the schema of a key or a value for a terminal. */
-/* Appends a title, `problem` unless it is NULL, the schema and its references, as whole lines. The
- * result is escaped as in format.h, and NUL-terminated. */
-void schema_text_append(const struct record_schema *schema, enum message_part part,
-                        const char *problem, struct bytes *out);

@@ -1,6 +1,9 @@
-#include "console/records/scanner_internal.h"
+#include "console/records/scanner.h"
 
+#include "console/cluster/admin_client.h"
+#include "console/records/jq_filter.h"
 #include "console/records/record_decoder.h"
+#include "console/records/scanner_internal.h"
 
 enum { STEP_NS = 10 * 1000 * 1000 };
 

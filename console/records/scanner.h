@@ -1,6 +1,6 @@
 /* Streams the records that match a query, in offset order within each partition.
  *
- * Happy path: ListOffsets resolves each partition's range, with tail_search.c for the last N
+ * Happy path: ListOffsets resolves each partition's range, with tail_search.h for the last N
  * records, and Fetch reads it, with one request or
  * unprocessed response per broker. Records are processed in short steps on the event loop. The
  * scanner joins no group and commits no offsets.

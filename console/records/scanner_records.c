@@ -1,7 +1,8 @@
 /* The scanner's work on each record: decoding, the query's terms, and its jq expression. */
-#include "console/records/scanner_internal.h"
-
+#include "console/records/jq_filter.h"
 #include "console/records/record_decoder.h"
+#include "console/records/scanner_internal.h"
+#include "console/records/tail_search.h"
 
 enum { RECORDS_PER_CLOCK_READ = 64, MAX_QUEUE_BYTES = 1 << 20 };
 

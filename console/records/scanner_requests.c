@@ -1,7 +1,8 @@
 /* The scanner's Metadata, ListOffsets and Fetch requests, and its recovery from their errors. */
-#include "console/records/scanner_internal.h"
-
 #include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
+#include "console/records/scanner_internal.h"
+#include "console/records/tail_search.h"
 
 enum {
     LATEST_TIMESTAMP = -1,

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "console/records/avro_json.h"
 #include "console/records/avro_schema.h"
 #include "console/records/json_text.h"
 #include "console/records/protobuf_format.h"

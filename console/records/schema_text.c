@@ -1,6 +1,7 @@
-#include "console/records/record_decoder.h"
+#include "console/records/schema_text.h"
 
 #include "console/records/format.h"
+#include "console/records/record_decoder.h"
 
 static void append_line(const char *prefix, const char *untrusted, struct bytes *out)
 {

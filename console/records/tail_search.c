@@ -1,4 +1,4 @@
-#include "console/records/scanner_internal.h"
+#include "console/records/tail_search.h"
 
 enum { GROWTH = 8 };
 

@@ -1,6 +1,7 @@
 #include "console/records/topic_client.h"
 
 #include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/session.h"
 
 enum err topic_client_init(struct topic_client *c, struct uv_loop_s *loop,

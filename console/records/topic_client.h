@@ -2,9 +2,11 @@
  * The connections are not shared, so large responses delay no other request. */
 #pragma once
 
+#include "common/client/cluster.h"
 #include "common/wire/messages.h"
-#include "console/cluster/admin_client.h"
 #include "console/cluster/config/cluster_context.h"
+
+struct uv_loop_s;
 
 struct topic_client {
     struct admin_client *admin;

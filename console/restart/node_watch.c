@@ -1,8 +1,11 @@
-#include "console/restart/restart_steps.h"
+#include "console/restart/node_watch.h"
 
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 #include "common/wire/statistics.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/poller.h"
 #include "console/cluster/session.h"
 #include "console/model/outage.h"
 

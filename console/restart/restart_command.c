@@ -1,4 +1,4 @@
-#include "console/restart/restart_steps.h"
+#include "console/restart/restart_command.h"
 
 #include <signal.h>
 #include <spawn.h>

@@ -1,10 +1,11 @@
-#include "console/restart/restart_steps.h"
+#include "console/restart/restart_journal.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "common/base/utf8.h"
+#include "console/actions/journal/journal.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/json_strings.h"
 

@@ -1,5 +1,6 @@
 #include "console/restart/restart_plan.h"
 
+#include "console/model/freshness.h"
 #include "console/model/outage_report.h"
 
 const char *restart_node_role(const struct restart_node *node)

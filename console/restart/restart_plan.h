@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/model/model.h"
+#include "console/model/text_format.h"
 
 /* The step that a node has reached. The journal records each one before it begins. */
 enum restart_step {
@@ -37,7 +38,7 @@ struct restart_node {
 struct restart_plan {
     struct arena arena;
     const char *cluster_id; /* Empty if the cluster reports none. */
-    const char *command;    /* See restart_steps.h. NULL if the operator restarts each node. */
+    const char *command;    /* See restart_command.h. NULL if the operator restarts each node. */
     /* Restart a node although partitions or the quorum have too few replicas to do without it. */
     bool allows_outage;
     int64_t timeout_ms; /* The limit of each wait. */

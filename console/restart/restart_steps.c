@@ -12,6 +12,11 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "console/actions/journal/journal.h"
+#include "console/restart/node_watch.h"
+#include "console/restart/restart_command.h"
+#include "console/restart/restart_journal.h"
+
 enum {
     REPORT_DELAY_MS = 2000,  /* Shorter waits are not reported, nor are faster changes. */
     REPORT_REPEAT_MS = 30000 /* An unchanged reason is repeated this often. */

@@ -1,7 +1,8 @@
-/* Fills the cells of a column from its field. */
+#include "console/term/column.h"
 
 #include "console/model/broker_status.h"
 #include "console/model/security.h"
+#include "console/model/time_format.h"
 #include "console/term/table.h"
 
 struct column column_bind(struct column column)

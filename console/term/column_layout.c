@@ -1,5 +1,7 @@
 /* A table that is too wide gives up space in the order of `steps`, least valuable first. Space that
  * remains after the last necessary step goes back in the opposite order. */
+#include "console/term/column_layout.h"
+
 #include "console/term/table.h"
 
 enum { WIDE_WINDOW_CELLS = 160 };

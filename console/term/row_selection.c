@@ -1,4 +1,4 @@
-#include "console/term/table.h"
+#include "console/term/row_selection.h"
 
 #include "common/base/hash.h"
 

@@ -61,7 +61,7 @@ bool screen_has_pending_output(const struct screen *s);
 
 void screen_begin(struct screen *s);
 /* Draws text and returns the column after it. Positions outside the screen are ignored. Meters
- * (text_format.h) in STYLE_NORMAL text are coloured. */
+ * (meter.h) in STYLE_NORMAL text are coloured. */
 int screen_put(struct screen *s, int row, int column, enum style style, const char *text);
 /* Changes the style of `cells` cells, or of the rest of the line if `cells` is -1. */
 void screen_restyle(struct screen *s, int row, int column, int cells, enum style style);

@@ -1,5 +1,7 @@
 #include "console/term/table.h"
 
+#include "console/model/model.h"
+
 enum { WHEEL_ROWS = 3 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)

@@ -6,113 +6,10 @@
 
 #include <regex.h>
 
-#include "console/model/field_value.h"
+#include "console/term/column.h"
 #include "console/term/key_bindings.h"
+#include "console/term/row_selection.h"
 #include "console/term/screen.h"
-
-/* The set of rows that the operator has marked, keyed by row id rather than by position. */
-
-struct mark;
-
-struct marks {
-    struct mark *set; /* A hash set of the marked rows; NULL if there are none. */
-    /* Incremented each time the table is reloaded, to detect marked rows that no longer exist. */
-    unsigned round;
-};
-
-size_t row_selection_count(const struct marks *m);
-bool row_selection_has(const struct marks *m, const char *name, int64_t number);
-void row_selection_set(struct marks *m, const char *name, int64_t number, bool marked);
-void row_selection_clear(struct marks *m);
-/* To drop the marks of rows that no longer exist, call row_selection_begin, then row_selection_keep
- * for every current row, then row_selection_end. */
-void row_selection_begin(struct marks *m);
-void row_selection_keep(struct marks *m, const char *name, int64_t number);
-void row_selection_end(struct marks *m);
-
-struct row_id {
-    /* The name of the row's topic, group or other object. Never NULL, and not copied. */
-    const char *name;
-    int64_t number;
-};
-
-struct row {
-    struct row_id id;
-    const void *item; /* The object that the row displays. */
-    /* The parent object of `item`, such as the cluster state, for columns that need more
-     * context. */
-    const void *owner;
-};
-
-struct cell {
-    /* The text to display. It may come from the cluster, so it is sanitized when drawn. */
-    char text[TEXT_MAX];
-    int64_t number; /* The sort key if `numeric` is set. */
-    bool numeric;   /* Unless `names` is set, a number in `text` is drawn with separators. */
-    /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
-    bool names;
-    bool is_lower_bound;
-    int64_t stale_ms; /* The age of an out-of-date value, or 0. */
-    /* If positive, the cell is a meter of `number` out of this total, as wide as its column. */
-    int64_t meter_total;
-    size_t brief_bytes; /* If not 0, text that does not fit is cut to this length instead. */
-    enum style style;
-};
-
-struct column {
-    const char *title;
-    int min_cells;
-    int max_cells; /* Width limit, exceeded only if there is spare space. 0 means no limit. */
-    enum text_align align;
-    /* The order in which columns are hidden on a narrow screen, highest first. 0 means never
-     * hidden. A rank of 7 or more goes before names lose their prefix, and of 4 or more before any
-     * text is cut. */
-    int rank;
-    /* Fills the cell or, if the column has a field, styles or rewords the filled cell. */
-    void (*value)(const struct row *row, struct cell *cell);
-    /* Returns the struct that has the field, if that is not row->item. row->owner is its parent. */
-    const void *(*item)(const struct row *row);
-    const struct field_table *of;
-    const char *key;           /* Such as "size_bytes" or "tiering.remote_bytes", or NULL. */
-    const struct field *outer; /* column_bind() sets these two from the parts of the key. */
-    const struct field *field;
-};
-
-/* These start a column that shows a field, as in {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT}. */
-#define FIELD(table, name)             FIELD_AS(NULL, table, name)
-#define FIELD_AS(heading, table, name) .of = &table##_fields, .key = (name), .title = (heading)
-/* Ends a column that shows a member of a struct that has no field table. */
-#define SHOW(type, member, unit_)                                                                  \
-    .field = &(const struct field)                                                                 \
-    {                                                                                              \
-        .offset = offsetof(struct type, member), .size = sizeof(((struct type *)NULL)->member),    \
-        .unit = UNIT_##unit_                                                                       \
-    }
-
-/* These define the functions of a column or view from one expression, which may use `row` and its
- * item `it` of the given type. DEFINE_CELL fills the cell `c`, and DEFINE_STYLE yields its style.
- */
-#define DEFINE_CELL(name, type, expression)                                                        \
-    static void name(const struct row *row, struct cell *c)                                        \
-    {                                                                                              \
-        UNUSED const type *it = row->item;                                                         \
-        expression;                                                                                \
-    }
-#define DEFINE_STYLE(name, type, expression)    DEFINE_CELL(name, type, c->style = (expression))
-#define DEFINE_ROW_TEST(name, type, expression) ROW_FUNCTION(bool, name, type, expression)
-#define DEFINE_ROW_ITEM(name, type, expression) ROW_FUNCTION(const void *, name, type, expression)
-#define ROW_FUNCTION(result, name, type, expression)                                               \
-    static result name(const struct row *row)                                                      \
-    {                                                                                              \
-        UNUSED const type *it = row->item;                                                         \
-        return expression;                                                                         \
-    }
-
-/* Looks up the column's field and heading. */
-struct column column_bind(struct column column);
-/* Fills an empty cell of a bound column. `m` is the snapshot of the row. */
-void column_fill(const struct column *column, const struct model *m, const struct row *row,
-                 struct cell *c);
 
 enum { TABLE_MAX_COLUMNS = 24, TABLE_FILTER_BYTES = 201 };
 
@@ -227,13 +124,7 @@ void table_print_csv_field(FILE *to, const char *text);
 /* Computes one cell of `row`. */
 void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell);
 
-/* Helpers with which a column's value function fills its cell. */
-void cell_value(struct cell *c, enum field_unit unit, struct field_value value);
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
-void cell_styled(struct cell *c, enum style style, const char *text);
-/* Appends printf-style text, and sets the style of the whole cell. */
-#define CELL_ADD(c, style_, ...) (text_add((c)->text, __VA_ARGS__), (void)((c)->style = (style_)))
-void cell_sort_by(struct cell *c, int64_t number); /* Leaves the text as it is. */
 void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);
@@ -243,17 +134,3 @@ void cell_meter(struct cell *c, int64_t value, int64_t total);
 void cell_group_digits(struct cell *c);
 /* Formats an estimated duration, such as "~12s". */
 void cell_estimate(struct cell *c, int64_t time_ms);
-
-/* Decides which table columns fit on the screen and how wide they are. */
-enum {
-    LAYOUT_GAP_CELLS = 2,
-    LAYOUT_LEGIBLE_CELLS = 20, /* Shorter names are shortened only as a last resort. */
-    LAYOUT_HOLD_MS = 10000
-};
-
-/* Chooses each column's display width (t->widths) from the width of its content (t->content), so
- * that the table fits a terminal that is `columns` characters wide. */
-void layout_columns(struct table *t, int columns);
-/* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
- * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
-void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);

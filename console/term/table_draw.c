@@ -1,7 +1,11 @@
 /* Measures and draws the visible rows of a table. */
 
-#include "console/term/table.h"
+#include "console/model/meter.h"
+#include "console/term/column.h"
+#include "console/term/column_layout.h"
 #include "console/term/name_set.h"
+#include "console/term/row_selection.h"
+#include "console/term/table.h"
 
 enum {
     METER_STRETCH_CELLS = 8, /* How far a meter may exceed max_cells to use spare space. */

@@ -9,6 +9,8 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "common/base/prelude.h"
+
 enum { RESET_SEQUENCE_BYTES = 256, DRAIN_TIMEOUT_MS = 500 };
 
 struct tty {

@@ -1,14 +1,18 @@
-#include "console/ui/commands.h"
-
 #include "console/actions/engine/action_ops.h"
-#include "console/model/config_value.h"
-#include "console/ui/ui_internal.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal.h"
-#include "console/ui/views/security.h"
+#include "console/model/config_value.h"
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 #include "console/model/damage.h"
+#include "console/model/dir_contents.h"
+#include "console/model/healing.h"
+#include "console/term/column.h"
+#include "console/term/row_selection.h"
+#include "console/ui/commands.h"
+#include "console/ui/ui_internal.h"
+#include "console/ui/views/security.h"
 
 /* Shows a warning and returns true if admin actions are disabled, because the console is read-only
  * or is showing recorded history. */

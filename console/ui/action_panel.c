@@ -3,9 +3,12 @@
 #include <wchar.h>
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/actions/engine/copy_progress.h"
 
 struct lines {
     struct action_line *at;

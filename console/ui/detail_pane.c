@@ -1,8 +1,15 @@
 /* The pane below a table, which shows the details of the selected row. */
-#include "console/model/rate_and_lag_trends.h"
+#include "console/model/lag_history.h"
+#include "console/term/column.h"
+#include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/broker_detail.h"
+#include "console/ui/views/message_detail.h"
+#include "console/ui/views/partition_detail.h"
+#include "console/ui/views/replicas.h"
 #include "console/ui/views/security.h"
+#include "console/ui/views/short_names.h"
+#include "console/ui/views/view.h"
 
 enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
 

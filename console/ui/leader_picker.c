@@ -2,7 +2,7 @@
 
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/replicas.h"
 
 const struct model_partition *leader_picker_partition(const struct ui *ui)
 {

@@ -1,6 +1,7 @@
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/view.h"
 
 void prompt_commands_set_interval(struct ui *ui, const struct command_call *call)
 {

@@ -1,6 +1,7 @@
-/* Connects the prompt to command.h, and adds what depends on the screen: the names of
+/* Connects the prompt to command_completion.h, and adds what depends on the screen: the names of
  * views, and the arguments of a command whose target is the selected row. */
 
+#include "console/model/command_completion.h"
 #include "console/ui/ui_internal.h"
 
 struct context {

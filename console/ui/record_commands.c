@@ -1,5 +1,5 @@
+#include "console/term/column.h"
 #include "console/ui/commands.h"
-
 #include "console/ui/ui_internal.h"
 
 static const struct message *selected_message(const struct view *v)

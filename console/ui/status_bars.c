@@ -3,9 +3,13 @@
 #include <time.h>
 
 #include "console/cluster/registry_api.h"
+#include "console/model/freshness.h"
+#include "console/term/column.h"
+#include "console/term/panel.h"
+#include "console/term/row_selection.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/short_names.h"
 
 static enum model_health displayed_health(const struct ui *ui)
 {

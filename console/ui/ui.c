@@ -1,5 +1,8 @@
 #include "console/ui/ui.h"
 
+#include "console/model/group_causes.h"
+#include "console/term/column.h"
+#include "console/term/row_selection.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 

@@ -1,8 +1,11 @@
-#include "console/ui/ui_internal.h"
-
 #include "console/model/group_type.h"
+#include "console/model/security.h"
+#include "console/term/column.h"
+#include "console/term/row_selection.h"
 #include "console/ui/commands.h"
-#include "console/ui/views/details.h"
+#include "console/ui/ui_internal.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/view.h"
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
 static void close_view(struct ui *ui, struct view *v)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "tests/broker/single_broker_fixture.h"
+#include "common/wire/kafka_error.h"
 
 enum { NO_LIST = -1, OTHER_TOPIC = 0x100, REBALANCE_TIMEOUT_MS = 20000 };
 

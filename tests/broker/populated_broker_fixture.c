@@ -1,5 +1,6 @@
 /* Creates the objects that generated requests refer to, mostly with generated requests. */
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/generated_requests.h"
 
 enum { SETUP_WAIT_MS = 30000 };

@@ -1,6 +1,7 @@
 #include "tests/broker/quorum_fixture.h"
 
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 /* A change of the configs of new groups, the first of which is `name`. */
 struct config_change {

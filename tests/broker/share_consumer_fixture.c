@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 
 void create_topic_elsewhere(struct share_fixture *f, const char *name)
 {

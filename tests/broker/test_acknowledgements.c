@@ -2,6 +2,7 @@
  * The simulator checks the same for records, offsets, transactions and share acknowledgements. */
 #include "broker/log/repair/damage.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 10, DELETED = 4, DELAY_US = 1500000, IN_BODY = 70 };

@@ -1,5 +1,6 @@
 /* Tests the choice of a replica's log directory, and moves between directories (KIP-113). */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TARGET = 3 };

@@ -2,6 +2,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/env/audit.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 #define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"

@@ -4,6 +4,7 @@
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 #define PLAIN(text)                                                                                \

@@ -1,7 +1,9 @@
 /* Tests what the comparison with a single Kafka node (tests/interop/differential) cannot:
  * forwarding, restarts, fetch sessions and the log. The nodes and the administrator are
  * User:ANONYMOUS. */
+#include "broker/security/authorizer.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
 #include "broker/rpc/broker_client.h"
 #include "common/base/mem.h"

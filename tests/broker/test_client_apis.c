@@ -2,6 +2,8 @@
  * the other test_client_apis files. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "common/wire/kafka_error.h"
+
 static void test_metadata(void **state)
 {
     (void)state;

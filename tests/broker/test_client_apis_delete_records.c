@@ -1,6 +1,8 @@
 /* Tests DeleteRecords and time-based retention on a single broker. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "common/wire/kafka_error.h"
+
 static void produce(struct raw_conn *c, int count)
 {
     struct arena arena = {0};

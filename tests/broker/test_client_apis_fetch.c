@@ -1,6 +1,7 @@
 /* Tests Fetch, ListOffsets and connection handling on a single broker. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 static const struct fetch_response_partition *first_partition(const struct fetch_response *r)

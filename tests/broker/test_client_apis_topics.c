@@ -1,6 +1,8 @@
 /* Tests DescribeTopicPartitions pagination and the authorized operations in describe responses. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "common/wire/kafka_error.h"
+
 enum { KEY = 75 };
 
 static void create(struct raw_conn *c, const char *name, int32_t partitions)

@@ -2,6 +2,8 @@
  * Apache Kafka 4.4 documentation. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "common/wire/kafka_error.h"
+
 static struct one_broker *server;
 static struct raw_conn *client;
 static struct arena arena;

@@ -1,5 +1,6 @@
 /* The clients section of DescribeStatistics, as broker/docs/statistics-api.md defines it. */
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -1,9 +1,11 @@
 /* Client telemetry (KIP-714). The error codes and defaults are those that Apache Kafka 4.4.0 gave
  * on the wire. */
 #include "broker/memory/budget.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/telemetry/otlp.pb-c.h"
 #include "broker/telemetry/telemetry.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 #define PRODUCER "org.apache.kafka.producer."

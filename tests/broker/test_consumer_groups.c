@@ -2,6 +2,8 @@
  * Kafka 4.4.0. Timeouts and expiry follow the GroupMetadataManager of Kafka 4.3.1. */
 #include "tests/broker/consumer_group_fixture.h"
 
+#include "broker/coordinator/runtime/coordinator.h"
+
 /* Member a has been told to give partitions 2 and 3 to member b. */
 static struct group_fixture *begin_handover(void)
 {

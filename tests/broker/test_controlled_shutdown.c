@@ -2,6 +2,7 @@
  * requests of broker 2. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 static const char *const two_listeners[] = {

@@ -1,6 +1,7 @@
 /* Tests requests from a broker to the active controller: lost and late responses, controller
  * changes, timeouts, and cancellation in every phase. */
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/broker/fake_voters.h"
 

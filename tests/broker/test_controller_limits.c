@@ -3,6 +3,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
 #include "tests/support/replica_access.h"

@@ -2,6 +2,7 @@
  * controller endpoints in DescribeCluster (KIP-919). */
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "broker/api/api.h"
 

@@ -1,5 +1,6 @@
 /* Tests leader eligibility and availability when brokers restart after a crash. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 10, MANY_BYTES = 3 << 20, SLOW_US = 100000 };

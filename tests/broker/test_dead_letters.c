@@ -1,6 +1,8 @@
 /* Dead-letter topics (KIP-1191). The records, and the responses for a misconfigured topic, are
  * those observed on Apache Kafka 4.4.0. */
 #include "broker/memory/budget.h"
+#include "broker/replica/replica.h"
+#include "common/wire/record_iterator.h"
 #include "tests/broker/share_consumer_fixture.h"
 
 #define TOPIC "dlq.t"

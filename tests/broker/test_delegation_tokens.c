@@ -5,7 +5,9 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "common/client/sasl_client.h"
+#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { SASL_PORT = 9094, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, SWEEP_MS = 20000, LIMIT = 4 };

@@ -1,6 +1,7 @@
 /* Tests the rights and limits of DescribeBackup. test_backup_objects.c tests its answers. */
 #include "broker/security/authorizer.h"
 #include "common/wire/backup.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 
 static const struct describe_backup_request REQUEST = {.key_prefix = {"old/", 4}};

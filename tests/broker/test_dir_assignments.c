@@ -2,6 +2,7 @@
  * a fake controller. */
 #include "broker/log/log_internal.h"
 #include "broker/metadata/record_serde.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/broker/fake_voters.h"
 

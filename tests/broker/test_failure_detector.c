@@ -2,6 +2,7 @@
  * are brokers, and each leads one partition of topic "t", which has three replicas. */
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 enum { VOTERS = 3, NODES = 5, TARGET_MS = 3000, SESSION_MS = 9000, HEARTBEAT_MS = 2000 };

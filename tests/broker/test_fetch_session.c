@@ -1,8 +1,10 @@
 /* Tests incremental fetch sessions (KIP-227): session epochs, response contents, the work per
  * request, and cache eviction. */
+#include "broker/api/fetch_session.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { MANY = 1000 };

@@ -4,6 +4,7 @@
 #include "broker/api/fetch_session.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { WAIT_MS = 20000 };

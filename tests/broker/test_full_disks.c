@@ -1,5 +1,6 @@
 /* Tests leadership and availability when disks are full. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 static const char second_dir[] = "/data/b";

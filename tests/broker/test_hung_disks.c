@@ -1,5 +1,6 @@
 /* Tests hung disks in the cases that `sim --hung-disk` does not reach. */
 #include "broker/log/dir/dir_statistics.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -1,6 +1,7 @@
 /* Tests the replication factor of __consumer_offsets and __transaction_state. With fewer brokers
  * than that factor, Apache Kafka 4.4.0 returns COORDINATOR_NOT_AVAILABLE and creates nothing. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 #define VOTER    "1@10.0.0.1:9093"

@@ -3,6 +3,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TOPICS = 200, CREATED_TOPICS = 20 };

@@ -2,6 +2,9 @@
  * hundred topics make a large listing. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/kafka_error.h"
+
 enum { TOPICS = 210, FIXTURE_TOPICS = 2 };
 
 static struct one_broker *server;

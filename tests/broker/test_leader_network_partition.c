@@ -2,6 +2,7 @@
  * end offset before its high watermark has caught up. The broker session timeout is 3 s. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { SESSION_MS = 3000 };

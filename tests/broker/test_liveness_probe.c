@@ -1,8 +1,10 @@
 /* Tests the liveness probe: when a heartbeat connection closes, the controller connects to the
  * broker and fences it immediately if the connection is refused. The test fakes broker 2's
  * heartbeats and listener. */
+#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/support/metadata_inspect.h"
 

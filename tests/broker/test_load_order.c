@@ -1,6 +1,6 @@
 /* Tests that a broker serves clients while it loads the logs that were idle at a crash, and that
  * the first request of every kind of client moves a log ahead of the others. */
-#include "broker/log/log.h"
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -1,6 +1,7 @@
 /* Tests a broker with two log directories when one fails, stays broken across restarts, and is
  * repaired. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 10, ANY_OP = SIM_ANY_OP };

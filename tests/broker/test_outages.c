@@ -1,5 +1,6 @@
 /* Tests outages of a whole cluster, with min.insync.replicas=1 and lost disks. Source: KIP-966. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 5 };

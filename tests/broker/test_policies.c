@@ -2,6 +2,7 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 #define PASSES(error)  assert_int_equal(error, KAFKA_NONE)

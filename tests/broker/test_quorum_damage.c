@@ -1,5 +1,6 @@
 /* Tests the repair of damaged metadata logs, snapshots and quorum-state files. */
 #include "broker/quorum/snapshot.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/quorum_fixture.h"
 
 #define COMMIT_POINTS "/data/.barnabas-commits"

@@ -3,6 +3,8 @@
 
 #include "tests/broker/quorum_fixture.h"
 
+#include "common/wire/kafka_error.h"
+
 static struct cluster cluster;
 
 static bool responded;

@@ -2,6 +2,9 @@
  * kraft.version upgrade. */
 #include "tests/broker/quorum_fixture.h"
 
+#include "broker/quorum/peer_table.h"
+#include "common/wire/kafka_error.h"
+
 static struct cluster cluster;
 static struct voter_change *request;
 

@@ -1,6 +1,7 @@
 /* Tests isolation.level=read_committed on a log with transactions written by Apache Kafka. */
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/unit/log/txn_batches.h"
 #include "tests/broker/single_broker_fixture.h"
 

@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/reader/reader_internal.h"
 #include "broker/tier/tier_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/unit/log/txn_batches.h"

@@ -3,6 +3,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/replica_access.h"
 

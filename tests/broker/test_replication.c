@@ -2,6 +2,7 @@
  * has two partitions, both led by broker 1 at first, and min.insync.replicas=2. */
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 enum { BROKERS = 3, CONTROLLER = 4, PARTITIONS = 2, SESSION_MS = 3000, LAG_MS = 1000 };

@@ -4,6 +4,7 @@
 #include "broker/memory/budget.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { PARTITIONS = 600, FOLLOWERS = THREE_BROKERS - 1 };

@@ -1,5 +1,6 @@
 /* Tests the memory of requests, responses and connections, and the deadline for unfinished
  * requests, in simulated time. Kafka has no shares, so the expected values are our own. */
+#include "broker/coordinator/runtime/coordinator.h"
 #include "broker/memory/budget.h"
 #include "tests/broker/single_broker_fixture.h"
 

@@ -2,6 +2,7 @@
  * a time (SocketServer), so each request sees what the responses before it report. */
 #include "broker/connections/client_connection.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STALL_MS = 2000 };

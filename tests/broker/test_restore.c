@@ -2,9 +2,12 @@
 #include <fnmatch.h>
 
 #include "broker/metadata/restores.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/restore.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 

@@ -3,6 +3,7 @@
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 static struct nodes *nodes;

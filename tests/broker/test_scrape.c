@@ -2,6 +2,7 @@
 #include "tests/broker/single_broker_fixture.h"
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 enum { PARTITIONS = 200, GROUPS = 4 };

@@ -5,6 +5,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };

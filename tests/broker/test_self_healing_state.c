@@ -7,6 +7,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 

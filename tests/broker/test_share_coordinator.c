@@ -4,6 +4,7 @@
 #include "broker/coordinator/share/state_batches.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/support/rng.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -2,6 +2,7 @@
  * results were observed on Apache Kafka 4.4.0, or follow the SharePartition of Kafka 4.3.1. */
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/share_consumer_fixture.h"
 
 static void test_start_offset_trails_by_one_write(void **state)

@@ -4,6 +4,7 @@
  * Group "g" reads "orders", which has four partitions, in subtopology "0". A set of that
  * subtopology's tasks is a bit mask: active tasks in bits 0 to 7, and standbys in bits 8 to 15. */
 #include "broker/coordinator/group/streams/topology.h"
+#include "broker/coordinator/runtime/coordinator.h"
 #include "tests/broker/consumer_group_fixture.h"
 
 typedef struct streams_group_heartbeat_request request_t;

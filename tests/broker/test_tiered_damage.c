@@ -3,9 +3,11 @@
 #include "broker/log/files/arbiter.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 

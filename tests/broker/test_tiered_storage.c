@@ -1,7 +1,10 @@
 /* Copying to remote storage, remote retention and cleanup. Facts marked "Kafka" were observed on
  * Apache Kafka 4.4.0 with LocalTieredStorage. */
+#include "broker/log/repair/local_start.h"
+#include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 

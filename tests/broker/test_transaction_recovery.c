@@ -4,6 +4,7 @@
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/transaction_fixture.h"
 
 static struct transactions *service_of(struct txn_fixture *f, const char *topic)

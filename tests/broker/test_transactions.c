@@ -1,6 +1,9 @@
 /* The transaction protocol. Unless stated, the expected values were observed on one node of Apache
  * Kafka 4.4.0 with transaction.version 2. */
+#include "broker/coordinator/runtime/coordinator.h"
 #include "broker/memory/budget.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 #include "tests/broker/transaction_fixture.h"
 
 enum { LATEST = -1, MAX_TIMESTAMP = -3 };

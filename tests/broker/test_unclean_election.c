@@ -2,6 +2,7 @@
  * an operator requests the election, and consumers then detect the truncation (KIP-320). Brokers 1
  * and 2 host topic "u"; broker 3 keeps the quorum available. */
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { COMMON = 3, LOST = 2 };

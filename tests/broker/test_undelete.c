@@ -5,6 +5,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
 

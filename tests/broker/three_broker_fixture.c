@@ -2,6 +2,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 
 static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
 

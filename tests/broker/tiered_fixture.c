@@ -1,5 +1,6 @@
 #include "tests/broker/tiered_fixture.h"
 
+#include "broker/replica/replica.h"
 #include "broker/tier/format/backup_objects.h"
 
 enum { SETTINGS_MAX = 32, POLL_MS = 100 };

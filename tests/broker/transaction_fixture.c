@@ -1,5 +1,8 @@
 #include "tests/broker/transaction_fixture.h"
 
+#include "broker/replica/replica.h"
+#include "common/wire/kafka_error.h"
+
 void *call_leader(struct txn_fixture *f, const char *topic, int16_t key, int16_t version,
                   const void *request)
 {

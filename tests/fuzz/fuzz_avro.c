@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/records/avro_json.h"
 #include "console/records/avro_schema.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "common/wire/record_iterator.h"
 
 enum { LIMIT_BYTES = 256 << 10, BUILD_RECORDS = 1000 };
 

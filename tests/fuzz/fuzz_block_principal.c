@@ -2,6 +2,7 @@
  * BlockPrincipal bodies. User "eve" must be connected until she is blocked, and the caller always.
  */
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16 };

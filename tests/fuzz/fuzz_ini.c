@@ -4,6 +4,8 @@
 #include <stdint.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/config/config_report.h"
+#include "broker/config/print_config.h"
 #include "common/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

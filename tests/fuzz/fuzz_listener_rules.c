@@ -2,7 +2,7 @@
  * line of the input is the setting's value, and the rest is a distinguished name or an address. */
 #include <string.h>
 
-#include "broker/security/principal.h"
+#include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
 #include "common/base/assert.h"
 

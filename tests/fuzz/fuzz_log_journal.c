@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "broker/log/format/format.h"
 #include "broker/log/format/journal_file.h"
 #include "common/base/assert.h"
 

@@ -3,6 +3,7 @@
  *
  * The input is a series of steps: a byte that selects an API, and the body of a request. */
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16 };

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "console/records/protobuf/protobuf_pool.h"
+#include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

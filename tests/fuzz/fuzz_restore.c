@@ -5,6 +5,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 
 enum { STEPS_MAX = 12, DELAY_UNIT_MS = 100, RECORDS = 2 * TIERED_SEGMENT_RECORDS + 1 };

@@ -5,6 +5,7 @@
  * low two bits name a node to kill or to start, and the others a delay. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/node_fixture.h"
 
 enum { BROKERS = 3, STEPS_MAX = 16, DELAY_UNIT_MS = 100 };

@@ -4,6 +4,7 @@
  * low bits delete topic "t", create it, and choose a held topic's id. The others are a delay. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8 };

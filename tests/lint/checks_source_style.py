@@ -76,9 +76,7 @@ def check_extern(tree):
     for path in tree.c_files():
         if path.endswith(".c") and "extern" in tree.text(path):
             for number, line in tree.code_lines(path):
-                # The command table declares the actions that it points at, so that no header has to list them.
-                is_action = line.startswith("extern const struct action_ops ")
-                if re.match(r"\s*extern\b", line) and not is_action:
+                if re.match(r"\s*extern\b", line):
                     yield Finding("extern", path, number, "extern in a .c file",
                                   "include the header that declares it")
 

@@ -33,7 +33,7 @@ class LintTest(unittest.TestCase):
         self.write("broker/high/high.h", header("high"))
         self.write("broker/high/high.c", HIGH_C)
         self.write("broker/side/side.h", header("side"))
-        self.write("broker/side/side.c", "int side_answer(void);\nint side_answer(void)\n"
+        self.write("broker/side/side.c", '#include "broker/side/side.h"\nint side_answer(void)\n'
                                          "{\n    return 1;\n}\n")
         self.write("tests/lint/exceptions.txt", "# none\n")
         self.write(BRANCHES, "")
@@ -160,10 +160,10 @@ class LintTest(unittest.TestCase):
 
     def write_calls(self, **bodies):
         """Defines each function in a file of its own. The files differ only in their folders."""
-        self.write("common/low/calls.h", "void a(void), b(void), c(void), d(void);\n#define CALL_A() \\\n    call_a()\n"
+        self.write("common/low/low_internal.h", "void a(void), b(void), c(void), d(void);\n#define CALL_A() \\\n    call_a()\n"
                                          "static inline void call_a(void)\n{\n    a();\n}\n")
         for name, body in bodies.items():
-            self.write(f"common/low/{name}/low.c", f'#include "common/low/calls.h"\nvoid {name}(void)\n{{\n    {body};\n}}\n')
+            self.write(f"common/low/{name}/low.c", f'#include "common/low/low_internal.h"\nvoid {name}(void)\n{{\n    {body};\n}}\n')
 
     def test_new_file_cycle(self):
         self.write_calls(a="b()", b="struct a *p = 0; /* a() */")
@@ -311,7 +311,16 @@ class LintTest(unittest.TestCase):
     def test_symbol_of_undeclared_dependency(self):
         self.add("broker/high/high.c", "int side_answer(void);\nint high_reach(void);\n"
                                        "int high_reach(void)\n{\n    return side_answer();\n}\n")
-        self.expect(("symbol", "broker/high/high.c", 1))
+        self.expect(("symbol", "broker/high/high.c", 1),
+                    ("declaration", "broker/high/high.c", 9), ("declaration", "broker/high/high.c", 10))
+
+    def test_declaration_in_unrelated_header(self):
+        self.write("broker/high/time_format.c", "const int time_limit = 1;\n\nint time_parse(void)\n{\n}\n")
+        declarations = "extern const int other, time_limit;\nint time_parse(void);\n"
+        for name in ("time_format.h", "time.h", "high_internal.h", "text_format.h"):
+            self.write("broker/high/" + name, declarations)
+        self.add("broker/high/high.h", declarations)
+        self.expect(("declaration", "broker/high/text_format.h", 1), ("declaration", "broker/high/text_format.h", 2))
 
     def test_dependency_cycle(self):
         self.modules["low"] = ("common/low", "high")

@@ -14,6 +14,8 @@
 
 #include "broker/os/os_internal.h"
 
+#include "broker/os/os.h"
+
 enum call { OPEN, PREAD, PWRITEV, FDATASYNC, FTRUNCATE, CALLS };
 
 /* The faults to inject, per system call. */

@@ -1,7 +1,8 @@
 /* Calls a function for each item of a metadata image, until the function returns false. */
 #pragma once
 
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
+#include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/stored_tables.h"
 
 static inline void image_each_topic(const struct image *image,

@@ -1,10 +1,14 @@
 /* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
+#include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
-#include "broker/log/repair/damage.h"
+#include "broker/config/broker_config.h"
 #include "broker/log/dir/dir_statistics.h"
+#include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/hung_disks.h"
+#include "common/base/config.h"
 #include "common/base/version.h"
+#include "common/wire/kafka_error.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
 

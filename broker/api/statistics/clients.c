@@ -1,6 +1,8 @@
 /* The clients section of DescribeStatistics. It is filled in one step, so that its counters add up;
  * the sizes of the two tables bound that step. */
+#include "broker/api/large_request.h"
 #include "broker/api/statistics/sections.h"
+#include "common/wire/kafka_error.h"
 
 struct client_listing {
     struct request *request;

@@ -5,9 +5,11 @@
  *
  * Failure modes: a cursor of another process, or a malformed one, lists everything again. So does
  * the first pass after an ACL change, because the client may now see other objects. */
+#include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/kafka_error.h"
 
 enum { MAX_ENTRIES = 10000, MAX_MEMORY_BYTES = 8 << 20 };
 

@@ -1,7 +1,9 @@
 /* The partitions section of DescribeStatistics: the local replicas that have changed. */
+#include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/kafka_error.h"
 
 void statistics_begin_partitions(struct statistics_call *call)
 {

@@ -2,8 +2,10 @@
  * a section, add its bit to common/wire/statistics.h and a row to describe_statistics.c. */
 #pragma once
 
-#include "broker/api/handlers.h"
 #include "broker/coordinator/group/group_statistics.h"
+#include "broker/tier/tier.h"
+
+struct api_context;
 
 /* The content of the opaque cursor. */
 struct statistics_cursor {

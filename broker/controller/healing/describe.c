@@ -1,6 +1,7 @@
 /* DescribeSelfHealing, a private API (common/wire/schema/describe_self_healing.msg). The response
  * waits for a commit, so it holds copies of everything. */
 #include "broker/controller/healing/healing_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { LISTED_MOVES_MAX = 4096 };
 

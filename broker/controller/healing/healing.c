@@ -1,6 +1,8 @@
 /* The loop of self-healing. A step observes the cluster, and appends its decisions as one batch.
  * Its cost depends on the numbers of brokers, goals and running moves, but not on that of
  * partitions. */
+#include "broker/controller/healing/healing.h"
+
 #include "broker/controller/healing/healing_internal.h"
 
 enum { STEP_SPACING_MS = 10, MOVES_PER_SPACING_MS = 10 };

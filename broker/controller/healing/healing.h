@@ -6,9 +6,11 @@
  */
 #pragma once
 
-#include "broker/controller/controller.h"
 #include "broker/metadata/record_serde.h"
 #include "common/wire/self_healing.h"
+
+struct api_call;
+struct controller;
 
 /* These start and stop the loop. Stopping a loop that does not run does nothing. */
 void healing_start(struct controller *controller);

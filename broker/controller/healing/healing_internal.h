@@ -3,7 +3,6 @@
 
 #include "broker/config/self_healing_config.h"
 #include "broker/controller/controller_internal.h"
-#include "broker/controller/cordons.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/metadata/owned_moves.h"
 #include "common/placement/placement.h"

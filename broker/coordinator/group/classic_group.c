@@ -1,6 +1,11 @@
 /* The classic group type: its lifetime, and the rules that it sets for committed offsets. */
 #include "broker/coordinator/group/classic_group.h"
 
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_member.h"
+#include "broker/coordinator/group/classic_records.h"
+#include "broker/coordinator/group/classic_sync.h"
+
 /* In the order of the enum. No request sees a dead group. */
 static const char *const state_names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
                                           "Stable", NULL};

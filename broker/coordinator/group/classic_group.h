@@ -98,9 +98,6 @@ void classic_group_free_if_unused(struct classic_group *group);
 void classic_group_recharge(struct classic_group *group);
 /* Sends a member's delayed response, which is filled in. */
 void classic_group_complete_call(const struct classic_group *group, struct coordinator_call *call);
-void classic_record_add(struct coordinator_batch *batch, struct wire_str group_id,
-                        const struct group_metadata_value *value);
-bool classic_record_replay(struct group_shard *shard, struct coordinator_record *record);
 
 /* A write of a group's metadata record that is not committed yet. */
 struct group_write {
@@ -110,56 +107,3 @@ struct group_write {
     void (*done)(struct group_write *write, int16_t error);
     void *extra;
 };
-
-/* A member ID is a prefix of limited size and a UUID, so that it always fits in a string. */
-enum { MEMBER_ID_PREFIX_MAX_BYTES = 1024, MEMBER_ID_SUFFIX_BYTES = 37 };
-
-struct member *member_find(struct classic_group *group, struct wire_str id);
-struct member *member_find_instance(struct classic_group *group, struct wire_str instance_id);
-struct member *member_add(struct classic_group *group, const char *id, const char *instance_id);
-void member_rename(struct member *member, const char *id);
-/* Frees a member. Its pending JoinGroup and SyncGroup requests must already have been completed. */
-void member_free(struct member *member);
-/* The functions that set protocols or the assignment also charge the member's other fields. */
-void member_set_protocols(struct member *member, const struct join_group_request *request);
-/* Returns the memory that a JoinGroup request adds, or slightly more. `member` is NULL for a new
- * member, and `group` for a new group. */
-int64_t member_join_bytes(const struct classic_group *group, const struct member *member,
-                          const struct coordinator_call *call);
-bool member_protocols_equal(const struct member *member, const struct join_group_request *request);
-const struct member_protocol *member_protocol(const struct member *member, const char *name);
-void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);
-void member_renew_session(struct member *member);
-struct pending_member *pending_find(struct classic_group *group, struct wire_str id);
-void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms);
-void pending_free(struct pending_member *pending);
-/* Returns true if a JoinGroup request is compatible with the group: it has the same protocol type,
- * and lists a protocol that all current members support. For a rejoining member, its previous
- * protocols count too. Source: Kafka's ClassicGroup.supportsProtocols. */
-bool group_supports_protocols(const struct classic_group *group,
-                              const struct join_group_request *request);
-/* Returns the protocol that most members prefer, among those that all members support. */
-const char *group_choose_protocol(const struct classic_group *group);
-/* Sets *out to the member and returns KAFKA_NONE, or returns UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
- * or ILLEGAL_GENERATION. */
-int16_t group_check_member(struct classic_group *group, struct wire_str member_id,
-                           struct wire_str instance_id, int32_t generation, struct member **out);
-
-void group_join(struct groups *service, struct coordinator_call *call);
-void group_sync(struct groups *service, struct coordinator_call *call);
-void group_heartbeat(struct groups *service, struct coordinator_call *call);
-void group_leave(struct groups *service, struct coordinator_call *call);
-/* Starts a rebalance and logs `reason`. If one is in progress, tries to complete its join phase. */
-void group_rebalance(struct classic_group *group, const char *reason);
-void group_try_complete_join(struct classic_group *group);
-void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id);
-void group_fill_sync_error(struct coordinator_call *call, int16_t error);
-void group_respond_join(struct member *member, int16_t error);
-void group_respond_sync(struct member *member, int16_t error);
-/* Removes the member and rebalances the group. */
-void group_remove_member(struct classic_group *group, struct member *member, const char *reason);
-void group_set_state(struct classic_group *group, enum group_state state);
-/* Writes the group's metadata record to __consumer_offsets and then calls `done`. `extra` is
- * context for `done` and is freed afterwards. */
-void group_store_state(struct classic_group *group, void (*done)(struct group_write *, int16_t),
-                       void *extra);

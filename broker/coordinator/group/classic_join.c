@@ -10,8 +10,15 @@
  * its session expires.
  *
  * Source: Kafka's GroupMetadataManager; KIP-345, KIP-394. */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/classic_join.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_leave.h"
+#include "broker/coordinator/group/classic_member.h"
+#include "broker/coordinator/group/classic_records.h"
+#include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/consumer/classic_adapter.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/base/utf8.h"
 
 enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000, WARNING_INTERVAL_MS = 10000 };

@@ -1,6 +1,11 @@
-/* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/classic_leave.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_member.h"
+#include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/consumer/classic_adapter.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 enum { EXTRA_MEMBERS_MAX = 1000 };
 

@@ -1,5 +1,8 @@
-/* Members of classic groups: lookup, session timeouts and protocol selection. */
+#include "broker/coordinator/group/classic_member.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_leave.h"
 
 static void charge_group(struct classic_group *group, int64_t bytes)
 {

@@ -1,5 +1,7 @@
-/* Writes and replays the GroupMetadata record of a classic group. */
+#include "broker/coordinator/group/classic_records.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_member.h"
 
 enum { GROUP_VALUE_VERSION = 3 };
 

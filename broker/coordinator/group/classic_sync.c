@@ -4,8 +4,14 @@
  * The group then becomes Stable and each member receives its assignment.
  *
  * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/classic_sync.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_member.h"
+#include "broker/coordinator/group/classic_records.h"
+#include "broker/coordinator/group/consumer/classic_adapter.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 

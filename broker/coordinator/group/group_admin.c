@@ -1,6 +1,8 @@
 /* The group admin APIs: ListGroups, DescribeGroups and DeleteGroups. They run in slices, so
  * the entries of a response can be from different moments. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/env/audit.h"
 #include "common/base/utf8.h"
 #include "common/wire/acl_operations.h"
 

@@ -1,6 +1,9 @@
 /* The group coordinator's state machine: routes requests and records to their handlers. */
-#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_leave.h"
+#include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"

@@ -6,6 +6,8 @@
  * Failure modes: a coordinator that fails meanwhile leaves the remaining offsets to its successor.
  * The request then gets an error that makes the client repeat it. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/env/audit.h"
 
 enum { RETRY_MS = 1000 };
 

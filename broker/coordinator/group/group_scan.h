@@ -3,7 +3,9 @@
  * progress; it may be abandoned at any time. */
 #pragma once
 
-#include "broker/coordinator/group/group.h"
+#include "common/base/prelude.h"
+
+struct groups;
 
 enum group_scan_step { GROUP_SCAN_END, GROUP_SCAN_SKIPPED, GROUP_SCAN_GROUP, GROUP_SCAN_OFFSET };
 

@@ -1,6 +1,7 @@
 #include "broker/coordinator/group/group_statistics.h"
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 
 enum { OFFSETS_PER_STEP = 128 };
 

@@ -4,7 +4,6 @@
  * or unloading of a shard, gets a full listing instead. */
 #pragma once
 
-#include "broker/coordinator/group/group.h"
 #include "broker/metrics/change_table.h"
 #include "common/wire/messages.h"
 

@@ -3,7 +3,10 @@
  * Such an offset stays where it is, and its topic id hides it. If the group commits to a newer
  * topic of the same name, that batch first copies the offset to an alias, "!TOPIC_ID", which is not
  * a legal topic name and sorts before all of them. It moves back once the topic is undeleted. */
+#include "broker/coordinator/group/held_offsets.h"
+
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/metadata/held_topics.h"
 
 bool held_offsets_is_hidden(const struct committed_offset *offset,

@@ -7,6 +7,7 @@
  *
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
 

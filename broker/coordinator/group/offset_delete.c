@@ -1,6 +1,9 @@
 /* Deletes committed offsets: for OffsetDelete, with their group or topic, and on expiry (KIP-211).
  */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/env/audit.h"
 #include "broker/metadata/held_topics.h"
 
 /* A group with no more offsets than this is always handled within one turn. */

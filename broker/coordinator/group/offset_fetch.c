@@ -3,6 +3,7 @@
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
  * in slices, and reads each partition at a moment of its own. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 
 /* A group with fewer topics and partitions than this is always read within one turn. */

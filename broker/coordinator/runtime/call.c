@@ -1,6 +1,7 @@
 /* Delays and completes the responses to coordinator requests. */
-#include "broker/coordinator/runtime/runtime_internal.h"
-#include "common/wire/messages.h"
+#include "broker/coordinator/runtime/coordinator.h"
+#include "broker/env/client_job.h"
+#include "common/wire/kafka_error.h"
 
 struct call_wait {
     struct coordinator_wait wait;

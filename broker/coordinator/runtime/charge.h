@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
+#include "broker/memory/account.h"
 
 struct coordinator_charge {
     struct memory_charge owned;

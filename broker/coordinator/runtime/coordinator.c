@@ -1,6 +1,10 @@
 /* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers
  * and turns. */
+#include "broker/coordinator/runtime/coordinator.h"
+
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "broker/metadata/internal_topics.h"
+#include "common/wire/kafka_error.h"
 
 enum { TIMER_RETRY_MS = 500 };
 

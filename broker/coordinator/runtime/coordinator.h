@@ -13,14 +13,12 @@
  * Errors of type int16_t are Kafka error codes. Source: Kafka's CoordinatorRuntime. */
 #pragma once
 
-#include "broker/env/audit.h"
 #include "broker/env/scheduler.h"
-#include "broker/memory/account.h"
-#include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
 #include "common/wire/batch.h"
 
+struct client_job;
 struct coordinator_shard;
 
 /* A record that is being replayed. It and everything decoded from it are valid during the call. */
@@ -327,15 +325,3 @@ static inline int wire_str_order(struct wire_str a, struct wire_str b)
          coordinator_grow_items(arena, (array).items, (array).count, sizeof *(array).items),       \
      &(array).items[(array).count++])
 void *coordinator_grow_items(struct arena *arena, void *items, int32_t count, size_t item_bytes);
-
-/* Writes the audit lines (broker/env/audit.h) of a change to a shard. */
-
-/* Returns the call's "PRINCIPAL at ADDRESS", in its arena. */
-const char *coordinator_requester(const struct coordinator_call *call);
-/* Returns the offset of the shard's next record. */
-int64_t coordinator_end_offset(const struct coordinator_shard *shard);
-/* Finishes the lines of a change that began at `start_offset` and whose last append returned
- * `error`. They are discarded if nothing was appended. Otherwise they are written after the commit,
- * even if the client disconnects, or as unconfirmed after a failure. Leaves `batch` empty. */
-void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
-                       int64_t start_offset, int16_t error);

@@ -1,5 +1,9 @@
 
-#include "broker/coordinator/runtime/runtime_internal.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+
+#include "broker/coordinator/runtime/coordinator.h"
+#include "broker/env/audit.h"
+#include "common/wire/kafka_error.h"
 
 struct audit_wait {
     struct coordinator_wait wait;

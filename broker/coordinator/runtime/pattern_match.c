@@ -1,6 +1,7 @@
 /* A match is a series of short jobs, so that it shares the workers with other clients' jobs. */
 #include "broker/coordinator/runtime/pattern_match.h"
 
+#include "broker/env/client_job.h"
 #include "common/regex/regex.h"
 
 enum {

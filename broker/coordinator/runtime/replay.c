@@ -1,6 +1,8 @@
 /* Passes the records and transaction markers of a batch to the state machine. A malformed record is
  * logged and skipped, so that it does not make the whole partition unavailable. */
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "broker/memory/account.h"
+#include "common/wire/record_iterator.h"
 
 enum { DECOMPRESSED_BATCH_MAX_BYTES = 64 << 20 };
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
-#include "common/wire/kafka_error.h"
 
 /* The record header that holds a memory_owner_id(), as an int64. Kafka's coordinators ignore it. */
 #define OWNER_HEADER "owner"

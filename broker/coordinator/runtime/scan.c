@@ -1,5 +1,6 @@
 /* Iterates over the items of shards while they are created and deleted. */
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/wire/kafka_error.h"
 
 static const UT_hash_handle *handle_of(const struct coordinator_shard *shard, const void *item)
 {

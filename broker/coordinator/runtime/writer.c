@@ -1,5 +1,7 @@
 /* Appends a state machine's records with acks=all, and waits for their commit. */
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "broker/memory/account.h"
+#include "common/wire/kafka_error.h"
 
 enum { FULL_BATCH_BYTES = 256 << 10 };
 

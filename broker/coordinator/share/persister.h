@@ -11,7 +11,8 @@
  * Source: KIP-932; Kafka's Persister and PersisterStateManager. */
 #pragma once
 
-#include "common/wire/wire.h"
+#include "common/base/uuid.h"
+#include "common/wire/kafka_error.h"
 
 struct persister;
 

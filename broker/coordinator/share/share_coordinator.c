@@ -1,5 +1,8 @@
 /* The share coordinator's state machine, and the keys that select its partitions. */
+#include "broker/coordinator/share/share_coordinator.h"
+
 #include "broker/coordinator/share/share_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum { WARNING_INTERVAL_MS = 10000 };
 

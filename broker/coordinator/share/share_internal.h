@@ -5,7 +5,6 @@
 #include "broker/coordinator/share/share_coordinator.h"
 #include "broker/coordinator/share/state_batches.h"
 #include "common/base/logger_limit.h"
-#include "common/wire/kafka_error.h"
 
 struct share_coordinator {
     struct coordinator runtime;

@@ -8,6 +8,7 @@
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     ENCODED_BATCH_BYTES = 20,

@@ -8,6 +8,7 @@
  * Failure modes: whatever fails is tried again in the next periodic sweep. */
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/kafka_error.h"
 
 static int64_t log_end_of(const struct share_shard *shard)
 {

@@ -3,9 +3,12 @@
  *
  * A partition is confirmed only once the record that adds it is committed. Otherwise the next
  * coordinator might not send it a marker. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
+#include "common/wire/kafka_error.h"
 
 enum { BROKER_VERSION = 4 };
 

@@ -7,6 +7,7 @@
  * Failure modes: a retry succeeds if it agrees with the outcome, and otherwise gets
  * INVALID_TXN_STATE. Any other epoch is fenced. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/wire/kafka_error.h"
 
 /* Decides the transaction. `version` is the transaction protocol version. */
 static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bool bump_epoch)

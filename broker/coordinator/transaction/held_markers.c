@@ -11,6 +11,8 @@
  *   transaction gets a marker, which is harmless where the transaction has no records. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/rpc/batch.h"
+#include "common/wire/kafka_error.h"
 
 enum { POLL_MS = 500, RESEND_MS = 2 * TXN_COMMIT_TIMEOUT_MS };
 

@@ -6,8 +6,11 @@
  *
  * Failure modes: an ongoing transaction is aborted first, and the producer retries after
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/env/audit.h"
 #include "broker/memory/budget.h"
+#include "common/wire/kafka_error.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
 enum { NEEDS_PRODUCER_ID = INT16_MIN };

@@ -7,6 +7,8 @@
  * partition exists. A new coordinator sends all markers again, and its higher epoch fences the
  * markers of its predecessor. held_markers.c keeps the markers of deleted topics. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/rpc/batch.h"
+#include "common/wire/kafka_error.h"
 
 enum { RETRY_MS = 100, WARN_AFTER_MS = 5000 };
 

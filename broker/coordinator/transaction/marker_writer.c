@@ -3,8 +3,11 @@
  *
  * Failure modes: errors are reported per partition. A marker with an outdated producer epoch or
  * coordinator epoch is rejected, because it could end a later transaction of the producer. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/env/audit.h"
 #include "broker/log/write/txn_marker.h"
+#include "common/wire/kafka_error.h"
 
 struct marker_writes {
     struct transactions *service;

@@ -53,17 +53,3 @@ void transactions_set_image(struct transactions *service, const struct image *im
  * DescribeTransactions or ListTransactions. The response must hold its schema's defaults. `done`
  * runs once, possibly before this function returns. */
 void transactions_submit(struct transactions *service, struct coordinator_call *call);
-
-/* Counts the loaded transactions for metrics, in steps between which anything may change. Only one
- * scan can be in progress; it may be abandoned at any time. */
-
-/* The caller zeroes this struct to begin. */
-struct txn_scan {
-    int64_t id_count;
-    int64_t open_count;
-    int64_t oldest_age_ms;
-    int32_t next_shard;
-};
-
-/* Counts at most one transactional ID. Returns false when the totals are complete. */
-bool txn_scan_next(struct transactions *service, struct txn_scan *scan);

@@ -8,8 +8,6 @@
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/transaction/transaction.h"
-#include "broker/rpc/batch.h"
-#include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
 /* The values of TransactionLogValue.TransactionStatus. */

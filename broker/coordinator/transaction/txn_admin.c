@@ -3,6 +3,7 @@
  * run in slices, so their entries can be from different moments. */
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "common/wire/kafka_error.h"
 
 /* Indexed by enum txn_status. The last two are valid filters, but are never stored. */
 static const char *const status_names[] = {"Empty",        "Ongoing",          "PrepareCommit",

@@ -1,6 +1,7 @@
 /* The transaction coordinator's state machine: loading, timeouts, ID expiry and request routing. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/kafka_error.h"
 
 enum { ABORT_RETRY_MS = 500 };
 

@@ -1,4 +1,6 @@
 
+#include "broker/coordinator/transaction/txn_scan.h"
+
 #include "broker/coordinator/transaction/transaction_internal.h"
 
 bool txn_scan_next(struct transactions *service, struct txn_scan *scan)

@@ -5,7 +5,10 @@
 #include "broker/coordinator/transaction/verification.h"
 
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/replica/held_replicas.h"
+#include "broker/rpc/batch.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/string_codec.h"
 
 enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };

@@ -5,7 +5,8 @@
  * Source: Kafka's AddPartitionsToTxnManager and VerificationGuard. */
 #pragma once
 
-#include "broker/coordinator/transaction/transaction.h"
+#include "broker/env/env.h"
+#include "common/wire/wire.h"
 
 /* The part of KIP-890 that the version of the producer's request supports. */
 enum txn_client_level {

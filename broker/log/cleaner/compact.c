@@ -11,7 +11,7 @@
  * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
  *   unreadable batch, which may contain its key;
  * - the header of each producer's last batch, and of the last cleanable batch;
- * - a placeholder for each leader epoch's first batch (removal_state.h);
+ * - a placeholder for each leader epoch's first batch (consumer_view.h);
  * - a transaction marker until its delete horizon, which is set by the first pass that finds no
  *   batch of its transaction;
  * - expired tombstones and markers that another replica still needs (removal.h);
@@ -22,6 +22,8 @@
 #include "broker/log/cleaner/compact.h"
 
 #include "broker/log/format/batch_rewrite.h"
+#include "broker/log/format/batch_scanner.h"
+#include "common/wire/record_iterator.h"
 
 enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20, BATCH_GROWTH_BYTES_MAX = 100 << 20 };
 

@@ -1,6 +1,7 @@
-#include "broker/log/cleaner/removal_state.h"
+#include "broker/log/cleaner/consumer_view.h"
 
 #include "broker/log/format/batch_rewrite.h"
+#include "common/wire/record_iterator.h"
 
 /* Filtering needs a copy. It may be larger than other copies, so that a long run of held batches
  * takes few requests. */

@@ -10,7 +10,11 @@
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
  * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
+#include "broker/log/cleaner/manager.h"
+
 #include "broker/log/cleaner/compact.h"
+#include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/cleaner/txn_tracker.h"
 #include "broker/log/repair/damage_list.h"
 
 /* A log that has waited for this many other compactions goes before dirtier logs. */

@@ -11,7 +11,11 @@
  *
  * Crash safety: the removed offset is saved before the segments that it describes. If the file is
  * missing, invalid, or older than a compaction by Kafka, the log assumes the worst. */
+#include "broker/log/cleaner/removal.h"
+
 #include "broker/log/cleaner/compact.h"
+#include "broker/log/cleaner/manager.h"
+#include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
 

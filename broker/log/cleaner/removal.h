@@ -7,12 +7,14 @@
  * removed offset  The log may lack tombstones and markers, but only ones that are of no use to a
  *                 log with this clean offset. They are all below it.
  * held            An expired tombstone or marker is held while it is kept for another replica.
- *                 Consumers do not see it (removal_state.h).
+ *                 Consumers do not see it (consumer_view.h).
  *
  * Both offsets are exclusive. broker/replica/compaction.c exchanges them between the replicas. */
 #pragma once
 
-#include "broker/log/log.h"
+#include "common/base/prelude.h"
+
+struct log;
 
 /* The result is at least 1, because the record at offset 0 cancels nothing. */
 int64_t log_clean_offset(const struct log *log);

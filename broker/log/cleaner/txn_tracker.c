@@ -1,4 +1,4 @@
-#include "broker/log/cleaner/compact.h"
+#include "broker/log/cleaner/txn_tracker.h"
 
 struct tracked_abort {
     int64_t producer_id;

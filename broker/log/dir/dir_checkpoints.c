@@ -4,6 +4,7 @@
  * Recovery relies on all records below a checkpointed recovery point or high watermark being
  * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
  * is truncated below them. */
+#include "broker/log/cleaner/manager.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 

@@ -1,4 +1,6 @@
 /* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
+#include "broker/log/cleaner/manager.h"
+#include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 

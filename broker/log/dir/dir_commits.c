@@ -4,6 +4,8 @@
  *
  * Failure modes: while a full disk prevents the creation of the file, commits have no points.
  * Recovery then takes damage above the checkpoints for a torn write. */
+#include "broker/log/dir/dir_commits.h"
+
 #include "broker/log/log_internal.h"
 
 struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,

@@ -1,8 +1,9 @@
 /* How fast a log directory's disk responds, as the event loop sees it. */
 #pragma once
 
-#include "broker/log/log.h"
 #include "broker/metrics/histogram.h"
+
+struct log_dir;
 
 /* Totals of the write-ahead journal since the directory was opened. */
 struct log_journal_stats {

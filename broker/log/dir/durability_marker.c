@@ -2,6 +2,7 @@
  * before they were acknowledged, so a crash in that epoch lost no acknowledged records.
  *
  * That is true only after the journal has been replayed. */
+#include "broker/log/dir/durability_marker.h"
 
 #include "broker/log/log_internal.h"
 

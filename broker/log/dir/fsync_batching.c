@@ -1,5 +1,7 @@
 /* Runs the disk work of many logs as one job (a "round"), so that they can share one syncfs call.
  * If the job fails, the log directory is marked as full or offline. */
+#include "broker/log/dir/fsync_batching.h"
+
 #include "broker/log/log_internal.h"
 
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)

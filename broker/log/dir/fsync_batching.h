@@ -5,75 +5,10 @@
  * A group runs one job at a time. Logs that join while it runs are handled by the next job. */
 #pragma once
 
+#include "broker/log/dir/group_write.h"
 #include "broker/log/files/io_job.h"
 #include "broker/log/format/commit_point.h"
 #include "broker/log/journal/journal.h"
-
-/* One log's write in a round of its log directory. Private to the log module. */
-
-struct sync_item;
-struct sync_round;
-
-/* Consecutive batches for one segment. The write owns `batches`, `file` and both paths. */
-struct segment_write {
-    struct segment *segment; /* NULL if there is no write. The job must not dereference it. */
-    struct list batches;     /* of struct pending_batch */
-    struct env_file *file;
-    char *path;     /* set if the job must open the file */
-    char *log_path; /* set if the job must write the gap index */
-    int64_t base_offset;
-    int64_t position;
-    int64_t bytes;
-    int64_t preallocate_bytes; /* counted from `position`; usually 0 */
-    int64_t end_offset;
-    bool was_relinked; /* The job has restored a file that another program removed. */
-    bool has_gaps;
-    bool create;
-    bool succeeded;
-    bool checks_space; /* The job first measures the next two fields. */
-    int64_t free_bytes;
-    int64_t total_bytes;
-};
-
-/* Moves the log's next batches to item->write. Returns false if the log cannot write now. */
-bool segment_write_prepare(struct log *log, struct sync_item *item);
-/* Performs the round's writes, as part of its job. A full disk is not an error of the round: it
- * sets `text`, and the remaining writes do not succeed. */
-enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct err_text *text);
-/* Applies the result on the event loop. `synced` means that the round synced the file after the
- * write. Returns true if the batches are now in the log. */
-bool segment_write_finish(struct log *log, struct sync_item *item, bool synced);
-void segment_write_release(struct log_dir *dir, struct segment_write *write);
-
-/* The commit points of an open log directory (format/commit_point.h). Private to the log module;
- * event loop only. */
-
-struct dir_entry;
-struct log;
-struct log_dir;
-
-/* A partition's cells form a slot. Slots are numbered from 1 (dir_entry.commit_slot). */
-struct dir_commits {
-    /* Set only once, so jobs may use it. NULL while a full disk prevents its creation. */
-    struct env_file *_Atomic file;
-    struct commit_points recovered; /* the content of the first slots at startup */
-    uint32_t slot_count;
-    uint32_t *free_slots;
-    size_t free_count;
-    size_t free_capacity;
-    bool is_creating_file;
-};
-
-/* Returns the point that a job writes once the log is durable up to `end_offset`. During a
- * truncation, only a new marker gets a point. */
-struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
-                                        int64_t end_offset);
-/* Creates the file in the background, if the disk was full when the directory was opened. */
-void dir_commits_ensure_file(struct log_dir *dir);
-/* Returns the point that the entry's slot held at startup. The caller checks its marker. */
-struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
-void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry);
-void dir_commits_fini(struct log_dir *dir);
 
 enum {
     /* If at least this many files need an fsync, a single syncfs call is used instead. */

@@ -2,7 +2,11 @@
  * log_open() with a held log's topic id and partition brings it back. Event-loop thread only. */
 #pragma once
 
-#include "broker/log/log.h"
+#include "common/base/prelude.h"
+
+struct log;
+struct log_dir;
+struct uuid;
 
 typedef bool held_log_filter(void *ctx, const struct log_dir *dir, const struct uuid *topic_id,
                              int32_t partition);

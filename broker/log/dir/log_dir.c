@@ -1,5 +1,7 @@
 /* Maintains a log directory's table of partitions, and writes meta.properties when the directory is
  * formatted. */
+#include "broker/log/dir/log_dir.h"
+
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 

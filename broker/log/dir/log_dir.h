@@ -1,10 +1,13 @@
 /* A log directory and the resources that its logs share. Private to the log module. */
 #pragma once
 
+#include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/dir/held_logs.h"
 #include "broker/log/files/segment.h"
+#include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metrics/histogram.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
 
@@ -27,7 +30,7 @@ struct dir_entry {
     bool renaming;  /* the directory is being renamed and cannot be opened */
     bool moving_in; /* a move from another log directory has reserved the name */
     bool clean;     /* closed cleanly since it was last written */
-    uint32_t commit_slot; /* 0 until the log has a commit point (fsync_batching.h) */
+    uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
     /* The marker file of the closed log, which keeps its commit point until the last checkpoint. */
     uint32_t closed_marker;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
@@ -284,12 +287,6 @@ void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry);
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);
 void dir_close_step(struct env_post *post);
-/* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the
- * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
- * must be remounted, and that drops the page cache anyway. Worker threads only. */
-void dir_mark_write_failure(struct env_fs *fs, const char *dir_path);
-/* Takes the directory and all its logs offline until the broker restarts. */
-void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
 /* Requests a write of the checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
 uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
@@ -298,9 +295,6 @@ uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
 void dir_entry_refresh(struct dir_entry *entry);
 /* Requests a checkpoint of the log start offset, unless that offset is durable. */
 void log_checkpoint_start(struct log *log);
-void dir_init_active_logs(struct log_dir *dir);
-/* Retries opening the logs that waited for a checkpoint write. */
-void dir_resume_opening(struct log_dir *dir);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
@@ -326,23 +320,6 @@ void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t del
 void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */
 void dir_run_deletions_now(struct log_dir *dir);
-
-void cleaner_start(struct log_dir *dir);
-void cleaner_stop(struct log_dir *dir);
-struct env_queue *cleaner_queue(struct log_dir *dir); /* The queue runs its jobs in order. */
-/* Called after the checkpoint files have been written. Starts a compaction if the cleaner was
- * waiting for the recovery points to be checkpointed. */
-void cleaner_on_checkpoint(struct log_dir *dir);
-/* Cancels the log's compaction, if any. A running step or swap completes first. */
-void cleaner_cancel(struct log *log);
-/* Frees the log's compaction immediately, without removing its temporary files. */
-void cleaner_discard(struct log *log);
-
-/* Moves the scrubber past a partition that is about to be removed from the table. */
-void scrubber_forget_entry(struct log_dir *dir, const struct dir_entry *entry);
-/* Stops the scrubber for good, and starts a job that saves its position. */
-void scrubber_stop(struct log_dir *dir);
-void scrubber_free(struct log_dir *dir);
 
 /* Caches `file` as the segment's open file and takes over the reference. */
 void file_cache_put(struct log *log, struct segment *segment, struct env_file *file);
@@ -412,10 +389,3 @@ extern const struct sync_group_ops group_commit_ops;
 extern const struct sync_group_ops journal_commit_ops;
 extern const struct sync_group_ops partition_create_ops;
 extern const struct sync_group_ops epoch_checkpoint_ops;
-
-/* The file .barnabas-synced (FORMAT.md). log.h declares the functions for the event loop. */
-
-/* Returns the broker epoch in the marker's content, or -1 if it has none. */
-int64_t durability_marker_parse(const struct bytes *content);
-/* Removes the marker durably. A missing marker is not an error. Worker threads only. */
-enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text);

@@ -9,6 +9,7 @@
 #include "broker/log/dir/move_remnants.h"
 
 #include "broker/log/format/checked_file.h"
+#include "broker/log/log_internal.h"
 
 #define SOURCE_TAG    "6d6f7665642d746f" /* "moved-to" in hexadecimal */
 #define SET_ASIDE_TAG "6b657074"         /* "kept" */

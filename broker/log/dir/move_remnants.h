@@ -2,8 +2,13 @@
  * the log module. */
 #pragma once
 
-#include "broker/log/log_internal.h"
-#include "broker/log/move/log_move.h"
+#include "common/base/prelude.h"
+
+struct env_fs;
+struct list;
+struct log_dir;
+struct set_aside_log;
+struct uuid;
 
 /* Adds the directory `name` to `remnants` and returns true if it has the name of a remnant. */
 bool remnants_add(struct list *remnants, const char *name, const struct uuid *topic_id);

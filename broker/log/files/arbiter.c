@@ -4,6 +4,8 @@
  *
  * Failure modes: a claim may be held for as long as the disk is full. If the log then closes or
  * fails, its waiting reads end. */
+#include "broker/log/files/arbiter.h"
+
 #include "broker/log/log_internal.h"
 
 #define BIT(name) (1U << ACCESS_##name)

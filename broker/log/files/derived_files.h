@@ -8,18 +8,13 @@
 #pragma once
 
 #include "broker/log/format/format.h"
-#include "broker/log/log.h"
+
+struct log;
 
 /* Scans the segment with this base offset, and rebuilds those of its .index, .timeindex, .txnindex
  * and .snapshot that disagree with it (format/derived_check.h). Repeated calls are merged. Nothing
  * is rebuilt from a segment that has damaged batches. */
 void log_rebuild_derived_files(struct log *log, int64_t base_offset);
-/* Checks leader-epoch-checkpoint, partition.metadata, and the producer snapshots that are not named
- * after a segment. It reads no segment. */
-void log_check_small_files(struct log *log);
-/* Checks the offset checkpoints and meta.properties of an open log directory. */
-void log_dir_check_small_files(struct log_dir *dir);
 
 /* These log and count the files that a job has rebuilt, if any. Private to the log module. */
 void log_report_rebuilt_files(struct log *log, const struct rebuilt_files *files);
-void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *files);

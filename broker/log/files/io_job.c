@@ -1,4 +1,6 @@
 /* Runs the disk jobs of logs and log directories, and resumes a pending close when one finishes. */
+#include "broker/log/files/io_job.h"
+
 #include "broker/log/log_internal.h"
 
 static void task_release(void *self)

@@ -2,6 +2,8 @@
  * LogValidator. */
 #include "broker/log/format/batch_rewrite.h"
 
+#include "common/wire/record_iterator.h"
+
 struct rewriter {
     const struct batch_rewrite *how;
     struct record_iterator walk;

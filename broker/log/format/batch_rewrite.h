@@ -1,7 +1,11 @@
 /* Re-encodes a record batch, for recompression on produce and for compaction. Any thread. */
 #pragma once
 
+#include "common/wire/compress.h"
 #include "common/wire/offset_set.h"
+
+struct batch;
+struct record;
 
 struct batch_rewrite {
     enum batch_codec codec;

@@ -1,5 +1,9 @@
 /* Iterates over the record batches of a file. */
-#include "broker/log/format/segment_checker.h"
+#include "broker/log/format/batch_scanner.h"
+
+#include "broker/env/env.h"
+#include "common/wire/legacy_message.h"
+#include "common/wire/record_iterator.h"
 
 enum { CHUNK_BYTES = 64 << 10 };
 

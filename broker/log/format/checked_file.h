@@ -7,7 +7,9 @@
  * never out of date, and a file that differs from it is damaged. */
 #pragma once
 
-#include "broker/log/format/format.h"
+#include "common/base/prelude.h"
+
+struct env_fs;
 
 #define CHECKED_COPY_SUFFIX ".tmp"
 

@@ -4,6 +4,9 @@
  * appends, so each entry is checked on its own instead of being compared with a new index. */
 #include "broker/log/format/derived_check.h"
 
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/index_file.h"
+
 const char *const derived_suffixes[DERIVED_FILES] = {".index", ".timeindex", ".txnindex",
                                                      ".snapshot"};
 

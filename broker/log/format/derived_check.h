@@ -9,7 +9,9 @@
  * leader-epoch-checkpoint belongs to the whole log; see checked_file.h. */
 #pragma once
 
-#include "broker/log/format/segment_file.h"
+#include "broker/log/format/format.h"
+
+struct scanned_batch;
 
 enum derived_file {
     DERIVED_INDEX,

@@ -2,6 +2,8 @@
  *
  * Leader epochs never decrease along a log. The file is therefore right if it agrees with the first
  * and last batches, and with the batches on both sides of each of its entries. */
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/format/segment_file.h"
 
 struct epoch_check {

@@ -327,23 +327,3 @@ enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, i
 
 /* The maximum number of bytes of one batch that may be decompressed on the event-loop thread. */
 enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };
-
-/* Selects the aborted transactions that a read_committed consumer needs for a range of offsets. */
-
-/* Returns the number of transactions that begin below `to` and whose marker is at or above `from`,
- * and calls `each` for every one unless it is NULL. */
-size_t txns_each_overlapping(const struct txns *aborted, int64_t from, int64_t to,
-                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
-                             void *ctx);
-
-/* The file in which a tiered log records the base offset of its first segment. It tells lost
- * segments from local retention while the remote log metadata is unavailable. Kafka and release
- * 0.9.0 do not keep it up to date, so its suffix makes them remove it. Worker threads only. */
-
-#define LOCAL_START_FILE ".barnabas-local-start.deleted"
-
-/* Returns the recorded offset, or -1 if the file is missing, unreadable or damaged. */
-int64_t local_start_file_read(struct env_fs *fs, const char *log_path);
-/* Durably records *offset. If the disk is full, it removes the file and sets *offset to -1. */
-enum err local_start_file_write(struct env_fs *fs, const char *log_path, int64_t *offset,
-                                struct err_text *text);

@@ -10,7 +10,7 @@
  * Worker threads only. `log_path` is the partition directory. */
 #pragma once
 
-#include "broker/log/format/format.h"
+#include "common/base/prelude.h"
 
 #define GAP_INDEX_SUFFIX ".gaps.deleted"
 /* These are renamed to the index: the first with N.log.swap, and the second when it is complete. */

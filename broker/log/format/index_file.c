@@ -1,3 +1,6 @@
+#include "broker/log/format/index_file.h"
+
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_file.h"
 
 enum {

@@ -4,6 +4,7 @@
  * written one after another, so a missing sequence number before a valid one proves damage. */
 #include "broker/log/format/journal_file.h"
 
+#include "broker/log/format/format.h"
 #include "common/base/crc32c.h"
 
 #define MAGIC "BNBJRNL"

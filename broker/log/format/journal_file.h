@@ -3,7 +3,7 @@
  * earlier one. */
 #pragma once
 
-#include "broker/log/format/format.h"
+#include "broker/env/env.h"
 
 #define JOURNAL_FILE        ".barnabas-journal"
 #define JOURNAL_STAGED_FILE JOURNAL_FILE ".new"

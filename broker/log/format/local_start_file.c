@@ -1,5 +1,7 @@
 /* The file holds the offset and its complement, as big-endian int64 values. */
 
+#include "broker/log/format/local_start_file.h"
+
 #include "broker/log/format/segment_file.h"
 
 int64_t local_start_file_read(struct env_fs *fs, const char *log_path)

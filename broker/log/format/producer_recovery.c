@@ -1,5 +1,8 @@
 /* Rebuilds producer state from a snapshot and the batches after it. Worker threads only. */
-#include "broker/log/format/segment_file.h"
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/format.h"
+#include "broker/log/format/index_file.h"
+#include "broker/log/format/segment_checker.h"
 
 struct replay {
     struct producers *producers;

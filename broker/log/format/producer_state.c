@@ -7,6 +7,7 @@
 
 #include "broker/log/format/format.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 
 /* A truncation that affects more pages leaves the work to the job that rebuilds the state. */
 enum { TRUNCATE_PAGES_MAX = 256 };

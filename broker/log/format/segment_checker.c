@@ -8,6 +8,7 @@
  * CRC matches, then the chain of stored lengths, and last a search for a batch header. */
 #include "broker/log/format/segment_checker.h"
 
+#include "broker/log/format/format.h"
 #include "common/base/crc32c.h"
 
 enum {

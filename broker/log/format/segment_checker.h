@@ -9,41 +9,8 @@
  * Only the gap index reveals a base offset that moves a batch within a gap left by compaction. */
 #pragma once
 
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/gap_index.h"
-
-/* Reads the record batches of a file in order. Worker threads only. */
-
-/* Iterates over the batches of a file. It reads ahead in chunks, so small batches need few reads
- * and the bodies of large batches can be skipped. */
-struct batch_scanner {
-    struct env_fs *fs;
-    struct env_file *file;
-    int64_t at;            /* file position of the next batch */
-    int64_t size;          /* file size in bytes */
-    bool exact_timestamps; /* if a header has no maximum timestamp, compute it from the records */
-    bool found_legacy;     /* an intact message in format v0 or v1 caused the last ERR_CORRUPT */
-    uint8_t *chunk;
-    size_t chunk_capacity;
-    int64_t chunk_at;
-    size_t chunk_size;
-};
-
-struct scanned_batch {
-    struct batch batch; /* the parsed header */
-    int64_t position;
-    /* The encoded header, or the whole batch if requested. Valid until the next batch is
-     * scanned. */
-    const uint8_t *bytes;
-};
-
-void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
-                        int64_t at, int64_t size);
-void batch_scanner_free(struct batch_scanner *s);
-/* Reads the next batch header and advances past the batch. With `whole`, also reads the records and
- * checks the CRC. Returns ERR_NOT_FOUND at the end of the file, and ERR_CORRUPT for an incomplete
- * or invalid batch. */
-enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,
-                            struct err_text *text);
 
 /* What the caller knows about a segment, independently of its file. */
 struct segment_context {

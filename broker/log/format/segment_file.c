@@ -1,6 +1,8 @@
 /* Blocking operations on segment files. */
 #include "broker/log/format/segment_file.h"
 
+#include "broker/log/format/batch_scanner.h"
+
 const struct segment_file_kind segment_file_kinds[] = {
     {.suffix = ".index", .content = SEGMENT_INDEXES},
     {.suffix = ".timeindex", .content = SEGMENT_INDEXES},

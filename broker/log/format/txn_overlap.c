@@ -1,3 +1,5 @@
+#include "broker/log/format/txn_overlap.h"
+
 #include "broker/log/format/format.h"
 
 size_t txns_each_overlapping(const struct txns *aborted, int64_t from, int64_t to,

@@ -4,7 +4,7 @@
  * as long as overwriting a preallocated block. A small append is therefore written to its segment
  * in the page cache as usual, and made durable by a copy in the journal. A checkpoint later syncs
  * the segments and makes those entries obsolete, which "releases" them. Only recovery reads the
- * journal (journal_replay.c).
+ * journal (journal_replay.h).
  *
  * Invariants:
  *  1. A record below log->durable is synced in its segment, or is in an unreleased entry.
@@ -19,6 +19,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/format/journal_file.h"
 
+struct log;
 struct segment_write;
 struct sync_item;
 struct sync_round;
@@ -135,32 +136,3 @@ void journal_schedule_checkpoint(struct log_dir *dir);
 /* Cancels the checkpoints and closes the file. */
 void journal_stop(struct log_dir *dir);
 void journal_fini(struct log_dir *dir);
-
-/* Replays the write-ahead journal that a crash has left in a log directory. */
-
-struct journal_replay {
-    /* Inputs, which are borrowed. */
-    const char *dir_path;
-    const struct checkpoint *recovery_points;
-    struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file */
-    /* Results. */
-    int64_t restored_bytes; /* The segments lacked these bytes. */
-    size_t restored_segments;
-    /* Segments whose entries were not replayed, because another program has opened or changed their
-     * partition, and the partition of the first one. */
-    size_t skipped_segments;
-    char skipped_partition[LOG_NAME_MAX];
-    bool damaged; /* Entries are missing from the journal. */
-};
-
-/* Writes the journal's entries to their segments, syncs those and removes the journal. Does nothing
- * if there is no journal. It must run before any log of the directory is opened, and may be
- * repeated after a crash or an error. If entries are missing or skipped, it first removes the
- * durability marker. Worker threads only.
- *
- * Errors: ERR_UNSUPPORTED for a journal from a later version, or the error of a file operation.
- * `text` then gives the remedy. */
-enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs,
-                            struct err_text *text);
-/* Logs the results. Returns false if acknowledged records may be missing from the directory. */
-bool journal_replay_report(const struct journal_replay *replay, const struct logger *logger);

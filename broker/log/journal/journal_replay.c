@@ -9,8 +9,12 @@
  * can also be restored one by one, so an entry is skipped as well if it is below the recovery
  * point, or would overwrite other intact batches. A damaged commit or a cut segment leaves a hole,
  * which recovery lists as damage, because the entries after it become commit points. */
+#include "broker/log/journal/journal_replay.h"
 
-#include "broker/log/dir/log_dir.h"
+#include "broker/log/dir/durability_marker.h"
+#include "broker/log/format/commit_point.h"
+#include "broker/log/format/journal_file.h"
+#include "broker/log/format/segment_file.h"
 
 enum { UNREADABLE_MAX_BLOCKS = 64 };
 

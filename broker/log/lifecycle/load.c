@@ -1,7 +1,9 @@
 /* The first part of opening a log, on a worker thread: checks partition.metadata, removes temporary
  * files, completes interrupted compactions and lists the segments. */
-#include "broker/log/format/checked_file.h"
 #include "broker/log/lifecycle/load.h"
+
+#include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "common/base/crc32c.h"
 
 static void free_names(char **names, size_t count)

@@ -2,6 +2,7 @@
  * or recovers the segments. Private to the log module. */
 #pragma once
 
+#include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/repair/damage_list.h"
 
 struct load {

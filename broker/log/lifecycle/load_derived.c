@@ -2,8 +2,10 @@
  * and the log's part of the segment manifest. Runs on a worker thread.
  *
  * Nothing is kept in memory unless a checksum or the segments confirm it. */
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/derived_check.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/lifecycle/load.h"
 
 /* Opening a log reads this much of its rolled segments in order to rebuild their gap indexes. */

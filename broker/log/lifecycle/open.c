@@ -1,4 +1,7 @@
 /* Opens and frees a log, and delivers its events to the owner. */
+#include "broker/log/cleaner/manager.h"
+#include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/dir/dir_commits.h"
 #include "broker/log/files/derived_files.h"
 #include "broker/log/lifecycle/load.h"
 

@@ -1,4 +1,5 @@
 /* Takes a log, or a log directory with all its logs, offline. */
+#include "broker/log/cleaner/manager.h"
 #include "broker/log/log_internal.h"
 
 void log_fail_alone(struct log *log, enum err error, const struct err_text *text)

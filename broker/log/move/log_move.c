@@ -9,7 +9,10 @@
  * copy waits for the repair of a damaged batch. If the destination fails or runs out of space, or
  * no replica has that batch, the copy is deleted and the log stays in the source. A log directory
  * in which a rename has an unknown outcome goes offline. */
+#include "broker/log/move/log_move.h"
+
 #include "broker/log/dir/move_remnants.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/move/move_files.h"
 
 enum { PAUSED_POLL_MS = 1, CREATION_POLL_MS = 100 };

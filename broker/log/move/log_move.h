@@ -20,8 +20,6 @@ struct log_move_events {
     log_done_fn *ended;
 };
 
-/* Returns false if the name of the partition's future directory would exceed 255 bytes. */
-bool log_move_name_fits(const char *topic, int32_t partition);
 /* Creates the future directory in the background. The log must be open and must not be moving.
  * `events` must outlive the move. log_close and log_delete end the move before they complete; after
  * log_close the future directory remains, so that the next start repeats the move. */
@@ -40,25 +38,3 @@ bool log_move_is_durable(const struct log_move *move);
 int64_t log_move_copied_bytes(const struct log_move *move);
 /* Returns the offset below which all records have been copied, or 0 before the first batch. */
 int64_t log_move_end_offset(const struct log_move *move);
-
-/* A remnant is a partition directory that a move has left behind. It proves that the replica had a
- * log in some other log directory. The values can be combined as a bit mask. */
-enum log_remnant {
-    LOG_REMNANT_FUTURE = 1,    /* an unfinished copy that was found at startup */
-    LOG_REMNANT_SET_ASIDE = 4, /* not from a move; only log_dir_take_set_aside finds it */
-    LOG_REMNANT_SOURCE = 2     /* the old files of a log that has moved to another directory */
-};
-
-/* Returns the kinds of remnant that the directory has for a partition, or 0. */
-int log_dir_remnants(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition);
-/* Deletes the partition's remnants in the background, or renames them to "-stray" if `keep_data`
- * is set. */
-void log_dir_remove_remnants(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
-                             bool keep_data);
-/* Returns true while a crash could undo the removal of a remnant or of a cancelled copy. */
-bool log_dir_is_removing_remnants(const struct log_dir *dir);
-/* Deletes the remnants of all partitions for which `is_hosted` returns false. */
-void log_dir_prune_remnants(struct log_dir *dir,
-                            bool (*is_hosted)(void *ctx, const struct uuid *topic_id,
-                                              int32_t partition),
-                            void *ctx);

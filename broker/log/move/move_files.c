@@ -4,9 +4,11 @@
  * future directory is therefore always a log without holes that Kafka can recover and continue. */
 #include "broker/log/move/move_files.h"
 
-#include "broker/log/cleaner/removal_state.h"
+#include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/dir/log_dir.h"
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/trim/set_aside.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };

@@ -2,7 +2,9 @@
  * the open log. Private to the log module. */
 #pragma once
 
-#include "broker/log/format/segment_file.h"
+#include "common/base/uuid.h"
+
+struct env_fs;
 
 /* How much of one segment is durable in the future directory. */
 struct segment_copy {

@@ -1,5 +1,6 @@
 #include "broker/log/read/offline_reader.h"
 
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_file.h"
 
 enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offset,

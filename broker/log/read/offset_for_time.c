@@ -9,8 +9,13 @@
  *
  * A search that passes a damaged range waits for its repair. It fails while the range's source is
  * unavailable, and ignores the range if no copy of it exists. */
+#include "broker/log/cleaner/consumer_view.h"
+#include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/files/derived_files.h"
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/index_file.h"
 #include "broker/log/repair/segment_reader.h"
+#include "common/wire/record_iterator.h"
 
 struct lookup_task {
     struct task task;

@@ -1,7 +1,7 @@
 /* Checks the CRCs and offsets of batches that have already been located and validated once. */
-#include "broker/log/log.h"
+#include "broker/log/read/range_check.h"
 
-#include "broker/log/format/segment_file.h"
+#include "broker/log/format/batch_scanner.h"
 
 struct offset_bounds {
     int64_t offset; /* The next batch must end above this offset. */

@@ -8,7 +8,10 @@
  * log start offset passes it. Kafka has no equivalent. */
 #pragma once
 
-#include "broker/log/log.h"
+#include "common/base/prelude.h"
+
+struct log;
+struct log_dir;
 
 /* While a log lists this many ranges, it adds no more, and reads of other damage return ERR_IO. */
 enum { LOG_DAMAGE_MAX = 1024 };

@@ -4,7 +4,8 @@
  * the log then need not know that anything is waiting. */
 #include "broker/log/repair/damage_list.h"
 
-#include "broker/log/trim/tiering.h"
+#include "broker/log/cleaner/manager.h"
+#include "broker/log/repair/local_start.h"
 
 enum { POLL_MS = 20, REBUILD_INTERVAL_MS = 1000, LOGGED_RANGES_MAX = 3 };
 /* The default delivery timeout of librdkafka. That of the Java producer is shorter. */

@@ -3,8 +3,10 @@
  * needed.
  *
  * Failure modes: on a full disk nothing changes, and the loss is found again later. */
+#include "broker/log/repair/local_start.h"
+
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
-#include "broker/log/trim/tiering.h"
 
 struct restore_task {
     struct task task;

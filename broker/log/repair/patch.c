@@ -1,6 +1,7 @@
 /* Builds the replacement for a damaged range, and decides where it goes in the file. */
 #include "broker/log/repair/patch.h"
 
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/write/txn_marker.h"
 
 enum { LOCAL_PATCH_MAX_BYTES = 16 << 20, MAGIC_AT = 16 };

@@ -4,6 +4,7 @@
  *
  * Failure modes: a check starts again if a truncation, compaction or repair has changed the files.
  * A segment that cannot be opened is logged and passed over. */
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/repair/segment_reader.h"
 
 enum { STEP_BYTES = 16 << 20 };

@@ -2,6 +2,8 @@
  */
 #include "broker/log/repair/segment_reader.h"
 
+#include "broker/log/format/batch_scanner.h"
+
 static void copy_epochs(struct epochs *copy, const struct epochs *epochs,
                         const struct segment *segment)
 {

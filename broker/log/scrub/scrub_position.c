@@ -1,6 +1,7 @@
 /* Reads and writes .barnabas-scrub (FORMAT.md). */
-#include "broker/log/scrub/segment_scrub.h"
+#include "broker/log/scrub/scrub_position.h"
 
+#include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
 
 enum { FILE_LIMIT_BYTES = 1024 };

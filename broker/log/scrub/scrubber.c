@@ -9,6 +9,8 @@
 #include "broker/log/scrub/scrubber.h"
 
 #include "broker/log/files/derived_files.h"
+#include "broker/log/files/small_files.h"
+#include "broker/log/scrub/scrub_position.h"
 #include "broker/log/scrub/segment_scrub.h"
 
 enum {

@@ -7,6 +7,8 @@
  * The step then goes back one batch, or to the beginning of the file if that batch is gone too. */
 #include "broker/log/scrub/segment_scrub.h"
 
+#include "broker/log/format/batch_scanner.h"
+
 /* A file system that opens every file with ENV_OPEN_DIRECT and counts the bytes read. */
 struct direct_fs {
     struct env_fs fs;

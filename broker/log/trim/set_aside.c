@@ -4,6 +4,8 @@
  * so an operator may remove the files at any time.
  *
  * Failure modes: a file that cannot be removed is logged, and the next check tries again. */
+#include "broker/log/trim/set_aside.h"
+
 #include "broker/log/log_internal.h"
 
 enum { COPY_BYTES = 1 << 20 };

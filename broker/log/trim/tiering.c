@@ -10,6 +10,7 @@
  * the caller tries again. */
 #include "broker/log/trim/tiering.h"
 
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/repair/segment_reader.h"
 
 struct export_task {

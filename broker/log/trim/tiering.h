@@ -7,7 +7,8 @@
 #pragma once
 
 #include "broker/log/format/format.h"
-#include "broker/log/log.h"
+
+struct log;
 
 /* Returns the leader epochs from the log start offset on, valid until the log changes. The last one
  * may have no records yet. The first may begin above the log start offset, if the log was opened
@@ -97,26 +98,6 @@ bool log_disk_is_full(const struct log *log);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */
 void log_advance_local_start(struct log *log, int64_t offset);
-
-/* Returns true if the producer state lacks the remote records, because no snapshot was usable.
- * Until one is restored, the last stable offset stays at the log start offset, and idempotent
- * appends get a retriable error. */
-bool log_lacks_first_snapshot(const struct log *log);
-/* Returns the base offset of the first segment, which may be about to be deleted. */
-int64_t log_first_base_offset(const struct log *log);
-/* The next two functions start a job, or return false if the log is busy or has changed. */
-/* Saves a copy of `snapshot` as the producer state at `offset`, the first base offset, and rebuilds
- * the state that lacked it. */
-bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct bytes *snapshot);
-/* Lowers the local log start offset to `offset`, because the segments from there on were lost and
- * are not remote. Their offsets are listed as damage. */
-bool log_restore_first_segments(struct log *log, int64_t offset);
-bool log_is_restoring_first_segments(const struct log *log);
-/* Starts to record the first base offset on disk, unless the log is busy or has done so. Local
- * retention then keeps that record up to date. */
-void log_save_local_start(struct log *log);
-/* Returns the recorded offset, or -1. If the local log starts later, it has lost segments. */
-int64_t log_saved_local_start(const struct log *log);
 
 /* What a log needs in order to continue after a remote segment. */
 struct log_remote_state {

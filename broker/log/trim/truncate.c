@@ -10,7 +10,10 @@
  * leaves a log without holes that ends between the truncation offset and the old end. A full
  * truncation creates the new segment last, after the leader epochs and the producer snapshot that
  * belong to it. */
+#include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/dir/dir_commits.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/segment_reader.h"
 
 struct truncate_task {

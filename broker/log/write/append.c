@@ -1,9 +1,10 @@
 /* Appends batches to a log. A leader checks producer sequences and assigns offsets; a follower
  * keeps the leader's offsets. */
 
-#include "broker/log/write/batch_validator.h"
 #include "broker/log/repair/damage_list.h"
+#include "broker/log/write/frame_summary.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 
 struct rejection {
     int16_t error;

@@ -8,7 +8,10 @@
 #include "broker/log/write/batch_validator.h"
 
 #include "broker/log/format/batch_rewrite.h"
+#include "common/wire/decompress.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
+#include "common/wire/record_scan.h"
 
 /* Constants for estimating the CPU cost of validating a batch. One unit of cost is the work of
  * decompressing one byte of gzip. */

@@ -1,4 +1,4 @@
-#include "broker/log/write/batch_validator.h"
+#include "broker/log/write/frame_summary.h"
 
 static struct frame_summary *summary_of(struct buf *frame)
 {

@@ -1,5 +1,6 @@
 #include "broker/log/write/metadata_headers.h"
 
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_checker.h"
 
 bool metadata_header_has_intact_epoch(const struct batch *batch)

@@ -1,5 +1,7 @@
 #include "broker/log/write/txn_marker.h"
 
+#include "common/wire/batch.h"
+
 /* The key is an int16 version and type, and the value an int16 version and the coordinator epoch.
  */
 void txn_marker_build(const struct txn_marker *marker, struct bytes *out)

@@ -1,7 +1,7 @@
 /* Builds the control batch that ends a transaction (KIP-98; Kafka's EndTransactionMarker). */
 #pragma once
 
-#include "common/wire/batch.h"
+#include "common/base/prelude.h"
 
 struct txn_marker {
     int64_t producer_id;    /* not negative */

@@ -1,6 +1,7 @@
 /* The metrics of connections, requests and quotas. */
 #include "broker/metrics/quota_usage.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "common/wire/kafka_error.h"
 
 _Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
 

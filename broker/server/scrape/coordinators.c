@@ -1,5 +1,8 @@
 /* The metrics of groups and transactions. All committed offsets are read before any high watermark,
  * so that a consumer's progress during the scrape cannot hide lag. */
+#include "broker/coordinator/share/persister.h"
+#include "broker/coordinator/transaction/txn_scan.h"
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 enum { STALLED_MS = 10 * 60 * 1000 }; /* As in the rule BarnabasGroupStalled. */

@@ -1,5 +1,6 @@
 /* The metrics of damaged ranges and of the scrubber. */
 #include "broker/log/scrub/scrubber.h"
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 /* The limit applies to each state, so that repairs do not crowd out the ranges that need an

@@ -6,6 +6,7 @@
  * Failure modes: the first scrape admits objects in the order of its pass. Alerts beyond their
  * budget are summed up in one series. A restart forgets how long an offset has been stalled. */
 #include "broker/replica/statistics.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 enum {

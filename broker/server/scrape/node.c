@@ -1,7 +1,11 @@
 /* The metrics whose number does not grow with topics or groups. */
+#include "broker/api/fetch_session.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
+#include "broker/metrics/counters.h"
+#include "broker/metrics/samples.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 #include "broker/share/share.h"

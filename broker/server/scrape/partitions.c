@@ -1,5 +1,7 @@
 /* The metrics of topics and partitions. Topics are visited in name order, so that a topic which is
  * recreated during a scrape is not reported twice. */
+#include "broker/metrics/counters.h"
+#include "broker/metrics/samples.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 

@@ -1,5 +1,8 @@
 /* Runs the stages of a scrape in slices. A slice is limited by counted work and not by time, so
  * that the broker stays deterministic. */
+#include "broker/server/scrape/scrape.h"
+
+#include "broker/metrics/counters.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 /* In the units of samples.work. A slice covers 130 to 500 partitions. */

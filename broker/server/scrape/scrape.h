@@ -2,7 +2,9 @@
 #pragma once
 
 #include "broker/metrics/samples.h"
-#include "broker/server/broker.h"
+
+struct broker;
+struct env_post;
 
 /* Adds the node's metrics to `samples` over several event-loop iterations, and then posts `done`.
  * The caller keeps both alive until then. Requires metrics.listener, and that no other scrape is in

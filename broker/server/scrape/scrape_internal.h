@@ -4,9 +4,9 @@
 #pragma once
 
 #include "broker/coordinator/group/group_scan.h"
+#include "broker/coordinator/transaction/txn_scan.h"
 #include "broker/log/repair/damage.h"
-#include "broker/metrics/counters.h"
-#include "broker/server/scrape/scrape.h"
+#include "broker/metrics/metric_table.h"
 #include "broker/server/server_internal.h"
 
 /* The high watermark of a partition for which a group has committed an offset. */

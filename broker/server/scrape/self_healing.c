@@ -1,5 +1,6 @@
 /* The metrics of self-healing, which only the active controller reports. */
 #include "broker/controller/healing/healing.h"
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 void scrape_add_self_healing(struct samples *out, const struct controller *controller)

@@ -1,4 +1,5 @@
 /* The metrics that clients have sent to this broker (KIP-714). */
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/telemetry/telemetry.h"
 

@@ -1,6 +1,7 @@
 /* The metrics of tiered storage. As in Kafka, a broker's gauges cover the partitions that it leads,
  * so their sum over all brokers counts each remote segment once. */
-#include "broker/replica/statistics.h"
+#include "broker/metrics/counters.h"
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/tier/reads.h"
 

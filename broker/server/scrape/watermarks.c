@@ -5,7 +5,9 @@
  *
  * Failure modes: a high watermark stays unknown if the partition has no leader, or if its leader
  * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
+#include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "common/wire/kafka_error.h"
 
 enum {
     PARTITIONS_PER_REQUEST = 500,

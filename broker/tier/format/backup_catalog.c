@@ -5,6 +5,9 @@
  * Failure modes: the cluster's description can be a period old, or lost, so the topics' folders are
  * listed too. A problem of an object is part of the answer; a failure of the store fails the page.
  */
+#include "broker/tier/format/backup_catalog.h"
+
+#include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"

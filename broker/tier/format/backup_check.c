@@ -5,6 +5,8 @@
  *
  * Failure modes: a listing can omit objects, and a compressed log is shorter than its segment. Only
  * a direct request therefore proves a problem. Damage inside an object is found when it is read. */
+#include "broker/tier/format/backup_check.h"
+
 #include "broker/tier/format/backup_objects.h"
 
 struct chain_check {

@@ -6,6 +6,7 @@
  * Nothing relies on conditional writes, which several servers ignore. */
 #include "broker/tier/format/backup_objects.h"
 
+#include "broker/env/object_store.h"
 #include "common/base/crc32c.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"

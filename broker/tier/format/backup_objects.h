@@ -5,9 +5,10 @@
  * broker/env/object_store.h, and `text` names the object. Results are allocated from `arena`. */
 #pragma once
 
-#include "broker/tier/format/remote_objects.h"
 #include "common/wire/backup.h"
 #include "common/wire/messages.h"
+
+struct object_call;
 
 #define BACKUP_FOLDER    "barnabas.backup/"
 #define BACKUP_OWNER_KEY BACKUP_FOLDER "owner.marker"
@@ -72,43 +73,6 @@ void backup_add_problem(struct backup_problems *problems,
 enum err backup_read(const struct object_call *call, const struct backup_location *location,
                      void *description, struct backup_problems *problems, struct arena *arena,
                      struct err_text *text);
-/* Describes location->topic_id from `cluster` (which may be NULL) and from the description of its
- * last described partition, whichever is newer. Returns ERR_NOT_FOUND if neither has the topic. */
-enum err backup_read_topic(const struct object_call *call, const struct backup_location *location,
-                           const struct backup_cluster *cluster,
-                           struct describe_backup_response_topic *topic,
-                           struct backup_problems *problems, struct arena *arena,
-                           struct err_text *text);
-
-/* The result borrows from the arguments. Use it with settings that have location->key_prefix. */
-struct remote_location backup_locate_segment(const struct backup_location *location,
-                                             const char *topic,
-                                             const struct backup_partition_segment *segment);
-
-/* The offsets [log start, prefix_end) and [suffix_start, end) of a partition have no problem. */
-struct backup_extent {
-    int64_t prefix_end;
-    int64_t suffix_start;
-    int32_t borrowed_segment_count;
-};
-
-enum backup_depth {
-    BACKUP_CHECK_KEYS,     /* Takes no request, and finds only gaps and invalid keys. */
-    BACKUP_CHECK_LISTING,  /* Finds missing and truncated objects: one request for 333 segments. */
-    BACKUP_CHECK_MANIFESTS /* Also checks every manifest and size. */
-};
-
-/* Adds the problems by offset. Fails only if the store does. The call's key prefix is unused. */
-enum err backup_check_segments(const struct remote_call *call,
-                               const struct backup_location *location,
-                               const struct backup_partition *description, enum backup_depth depth,
-                               struct backup_extent *extent, struct backup_problems *problems,
-                               struct arena *arena, struct err_text *text);
-
-/* Answers a DescribeBackup request, and sets all of *response. A page takes about 200 requests or
- * 4 MiB, but has at least one entry. */
-void backup_describe(const struct remote_call *call, const struct describe_backup_request *request,
-                     struct describe_backup_response *response, struct arena *arena);
 
 /* The ownership marker of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it

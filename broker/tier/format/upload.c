@@ -5,6 +5,7 @@
  *
  * Failure modes: a damaged batch ends the put before the object exists. The indexes
  * are prepared first, so a problem with them costs no upload. */
+#include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/tier/format/manifest.h"
 #include "common/base/crc32c.h"

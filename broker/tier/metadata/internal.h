@@ -3,8 +3,10 @@
 
 #include "broker/env/scheduler.h"
 #include "broker/env/warning_limit.h"
-#include "broker/rpc/batch.h"
 #include "broker/tier/metadata/record.h"
+#include "common/wire/record_iterator.h"
+
+struct client_result;
 
 /* A partition that cannot be read is reported only after this time. */
 enum { FAILURE_GRACE_MS = 5000 };

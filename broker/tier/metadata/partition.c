@@ -11,8 +11,10 @@
  * was replayed. The partition then starts again at its log start offset. */
 #include "broker/memory/budget.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/rpc/batch.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 
 enum { POLL_INTERVAL_MS = 1000, BACKOFF_MS = 10, BACKOFF_DOUBLINGS_MAX = 7 };
 enum { PARTITION_FETCH_BYTES = 256 << 10, FETCH_BYTES = 4 << 20, BATCH_MAX_BYTES = 8 << 20 };

@@ -3,8 +3,12 @@
  * Records are spread over as many partitions as the setting says, as in Kafka, so adding partitions
  * to the topic moves none. Kafka refuses to start if the two numbers differ. This broker instead
  * waits for all partitions, because other brokers may have used another number. */
+#include "broker/tier/metadata/remote_metadata.h"
+
 #include "broker/config/broker_config.h"
 #include "broker/env/worker_task.h"
+#include "broker/metadata/image.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"

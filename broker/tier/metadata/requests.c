@@ -7,6 +7,7 @@
  * harmless. The start of a copy is sent only once. If the topic loses records, a sync starts again
  * and a write fails. */
 #include "broker/config/broker_config.h"
+#include "broker/rpc/batch.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

@@ -12,7 +12,7 @@
  * outdated, or ahead of the topic, is restored, and partition.c finds that out before the partition
  * counts as loaded. A failed write is only logged. */
 #include "broker/env/worker_task.h"
-#include "broker/log/format/segment_file.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/base/crc32c.h"
 

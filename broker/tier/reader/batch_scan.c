@@ -1,5 +1,7 @@
 #include "broker/tier/reader/batch_scan.h"
 
+#include "common/wire/record_iterator.h"
+
 struct scan_cursor scan_cursor_at_start(const struct remote_segment *segment, int64_t offset)
 {
     return (struct scan_cursor){

@@ -1,4 +1,6 @@
 /* Chooses the segment and the stream for each call, and expires what clients no longer use. */
+#include "broker/tier/reader/remote_reader.h"
+
 #include "broker/tier/reader/reader_internal.h"
 
 enum {

@@ -12,7 +12,6 @@
  * Source: KIP-405, KIP-956; Kafka's RemoteLogManager.read and findOffsetByTimestamp. */
 #pragma once
 
-#include "broker/env/scheduler.h"
 #include "broker/tier/metadata/remote_metadata.h"
 
 struct object_store;

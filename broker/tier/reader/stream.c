@@ -3,6 +3,7 @@
  *
  * Failure modes: if a block fails, it and all later ones are dropped. The stream reports an error
  * only once the client has read everything before that block. */
+#include "broker/env/client_job.h"
 #include "broker/tier/reader/reader_internal.h"
 
 enum {

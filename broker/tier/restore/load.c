@@ -7,8 +7,12 @@
  * Failure modes: every replica's log is a prefix of the same records, so a new attempt or a new
  * leader continues at its log end offset. If the indexes of the last segment are damaged, the log
  * restarts before that segment, which is downloaded. */
+#include "broker/log/log.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/log/write/txn_marker.h"
+#include "broker/tier/format/backup_check.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/restore.h"
 
 enum { DAMAGED_STATES_MAX = 8 }; /* Limits what a tiered partition downloads. */
 

@@ -7,8 +7,10 @@
  * Failure modes: a failed attempt is reported, and repeated after a backoff. A report is repeated
  * until the metadata shows it. */
 #include "broker/config/memory_plan.h"
+#include "broker/log/log.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/restore.h"
 
 enum { RESTORE_ATTEMPTS_MAX = 16 }; /* At a time, on one broker. */
 enum { RESTORE_POLL_MIN_MS = 10, RESTORE_POLL_MAX_MS = 1000, RESTORE_REPORT_MS = 2000 };

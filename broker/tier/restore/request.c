@@ -4,8 +4,12 @@
  * jobs check the partitions, and the controller creates the topic.
  *
  * Failure modes: any error ends the request, and only the last step changes anything. */
+#include "broker/tier/format/backup_catalog.h"
+#include "broker/tier/format/backup_check.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
+#include "common/wire/restore.h"
 
 enum {
     RESTORE_REQUESTS_MAX = 4,

@@ -2,8 +2,10 @@
  * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
 #pragma once
 
-#include "broker/tier/tier.h"
 #include "common/wire/messages.h"
+
+struct partition_restore;
+struct tier;
 
 /* `change` is the text for the audit log, or NULL. Both are valid until the callback returns. */
 typedef void restore_request_done(void *ctx, const void *response, const char *change);

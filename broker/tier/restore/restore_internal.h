@@ -5,7 +5,6 @@
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/restore/restore.h"
 #include "broker/tier/tier_internal.h"
-#include "common/wire/kafka_error.h"
 
 /* What one partition will contain. */
 struct restore_plan {

@@ -1,6 +1,7 @@
 /* Finds the borrowed segments of a restored partition. To take one over, copy.c rebuilds it under
  * this cluster's key, and it is then obsolete. */
-#include "broker/tier/restore/restore_internal.h"
+#include "broker/log/log.h"
+#include "broker/tier/tier_internal.h"
 
 static bool is_borrowed(const struct remote_log *log, const struct remote_segment *segment)
 {

@@ -11,9 +11,15 @@
  * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
 #include "console/actions/engine/action.h"
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/actions/engine/undo.h"
+#include "console/model/freshness.h"
+#include "console/model/healing.h"
 
 static unsigned preview_count;
 

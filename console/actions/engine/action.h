@@ -14,9 +14,10 @@
  * Large plans run in batches, with health checks in between; see run_plan_in_batches.c. */
 #pragma once
 
+#include "common/wire/self_healing.h"
 #include "console/cluster/recovery_api.h"
-#include "console/model/command.h"
-#include "console/model/healing.h"
+#include "console/model/model.h"
+#include "console/model/text_format.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
@@ -144,14 +145,14 @@ struct action_detail {
 /* The types of admin request that an action can send, in the order in which they are sent. For
  * example, a reassignment precedes the leader election that depends on it. */
 enum action_phase {
-    ACTION_PHASE_DIRS,     /* Sends AlterReplicaLogDirs; see action_ops.h. */
+    ACTION_PHASE_DIRS,     /* Sends AlterReplicaLogDirs; see replica_dirs.h. */
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
     ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
     ACTION_PHASE_OFFSETS,  /* Sends a request such as OffsetCommit or OffsetDelete. */
     /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
     ACTION_PHASE_RESOURCE,
-    ACTION_PHASE_HEALING, /* Has no rows, and precedes the first batch; see action_ops.h. */
+    ACTION_PHASE_HEALING, /* Has no rows, and precedes the first batch; see intent.h. */
     ACTION_PHASE_COUNT
 };
 
@@ -519,3 +520,6 @@ int action_listed_count(const struct action *a);
 /* Formats entry `row` of that list, such as "orders-3  leader 1 -> 2", and returns
  * `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
+
+/* Appends "NAME  left out: REASON", sanitized for display. */
+void action_format_omission(const struct action_omission *o, char out[TEXT_MAX]);

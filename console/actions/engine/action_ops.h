@@ -2,13 +2,10 @@
  * is one file in console/actions/kinds; broker_unregister.c is a small example. */
 #pragma once
 
+#include "console/actions/engine/action.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/journal_entry.h"
-#include "console/actions/engine/kafka_command.h"
-#include "console/actions/engine/undo.h"
 #include "console/cluster/poller.h"
-#include "console/model/dir_contents.h"
 
 enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
 
@@ -117,10 +114,9 @@ struct action_ops {
 #define ACTION_REGISTER(ops)                                                                       \
     static const struct action_ops *const ops##_registration                                       \
         __attribute__((used, retain, section("action_kinds"))) = &(ops)
-/* Starts the definition of a public table, and registers it. A table that is declared earlier in
- * its file uses ACTION_REGISTER instead. */
+/* Starts the definition of a table that a header declares, and registers it. A static table uses
+ * ACTION_REGISTER instead. */
 #define ACTION_KIND(ops)                                                                           \
-    extern const struct action_ops ops;                                                            \
     ACTION_REGISTER(ops);                                                                          \
     const struct action_ops ops
 /* The bounds of that section. They are weak because a program may have no kinds. */
@@ -304,55 +300,3 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
 const char *action_elect_advice(int16_t code);
 /* Returns the remedy for errors that any admin API can return. */
 const char *action_common_advice(int16_t code);
-
-/* The AlterSelfHealing requests of an action, which precede its rows in ACTION_PHASE_HEALING. If
- * the plan is an intent, the action then sends no rows, and follows the controller's work instead.
- */
-
-enum {
-    /* How long the cluster may be silent, as in a failover or a restart. */
-    INTENT_SILENCE_MS = 300000,
-    INTENT_BLOCKED_MS = 60000 /* How long a goal may be blocked before the action ends. */
-};
-
-/* Returns true, and makes the plan pending, until `m` shows whether the cluster stores intents. */
-bool intent_awaits_controller(struct action_plan *plan, const struct model *m);
-/* Appends a request, and makes the plan possible. */
-void intent_add_request(struct action_plan *plan, struct action_healing request);
-/* Adds a request that sets or clears the broker's maintenance mark, if the cluster needs one. */
-void intent_set_maintenance(struct action_plan *plan, const struct model *m, int32_t broker,
-                            bool is_set);
-/* Describes a request, as in "Cancel the drain of broker 4", and returns `out`. */
-char *intent_request_text(const struct action_healing *request, char out[TEXT_MAX]);
-
-/* Returns the rate with which a request keeps the goal's limit: 0 if that is the default. */
-int64_t intent_own_rate(const struct model *m, const struct model_goal *g);
-
-/* Sends a->plan.healing. */
-void intent_send(struct admin_request *r, const struct action *a);
-/* Replaces batch_advance() in ACTION_PHASE_HEALING. `m` must be newer than the last response. */
-enum batch_step intent_advance(struct action *a, const struct model *m, char why[TEXT_MAX]);
-/* Says that the stored intent outlives the console, and how to cancel it. Returns `out`. */
-char *intent_advice(const struct action *a, char out[TEXT_MAX]);
-
-/* The log directories of a reassignment (KIP-113).
- *
- * AlterReplicaLogDirs precedes the reassignment. A broker that has the replica moves it, and any
- * other remembers the directory, so that a new replica is copied only once. */
-
-/* Returns true, and marks the plan as pending, until poll_scope.all_dir_contents has been read. */
-bool replica_dirs_await(struct action_plan *plan, const struct model *m);
-/* Finds the row's replica on a broker. The result is zeroed if that is not possible. */
-struct replica_location replica_dirs_locate(const struct action_row *row, const struct model *m,
-                                            int32_t broker);
-/* Plans that the row's replica on `broker` ends up in directory `path`. If `path` is NULL, only
- * records where the replica is. Returns false and sets `text` if the directory cannot be used. */
-bool replica_dirs_add(struct action_plan *plan, struct action_row *row, const struct model *m,
-                      int32_t broker, const char *path, struct err_text *text);
-/* Returns true if the row's replicas are in their planned directories. Replicas that the row
- * creates count only if `with_new` is set. */
-bool replica_dirs_reached(const struct action_row *row, const struct model *m, bool with_new);
-/* Returns true if a broker is copying one of the row's replicas to its planned directory. */
-bool replica_dirs_copying(const struct action_row *row, const struct model *m);
-/* Sends the requests of ACTION_PHASE_DIRS: one for each broker and destination. */
-void replica_dirs_send(struct admin_request *r);

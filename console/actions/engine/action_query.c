@@ -1,6 +1,7 @@
 #include "console/actions/engine/action_query.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/rest_client.h"
 
 struct query_call {

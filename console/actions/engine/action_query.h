@@ -6,8 +6,8 @@
  * and verify() only with a complete result; if the query fails, it reports q->error instead. */
 #pragma once
 
+#include "common/client/cluster.h"
 #include "console/actions/engine/action.h"
-#include "console/cluster/admin_client.h"
 
 struct action_query {
     struct arena arena; /* For `data`, request bodies and copies of response strings. */

@@ -1,5 +1,12 @@
 #include "console/actions/engine/action_rest.h"
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/action_query.h"
+#include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/model/command.h"
+
 enum { REST_CHANGE_TIMEOUT_MS = 30000 };
 
 struct rest_query_call {

@@ -6,8 +6,11 @@
  * request was accepted, but". advice() receives the HTTP status, or 0. */
 #pragma once
 
-#include "console/actions/engine/action_ops.h"
 #include "console/cluster/rest_client.h"
+
+struct action;
+struct action_query;
+struct admin_request;
 
 /* Receives every response, and must set q->error for a failure that matters. The body stays valid
  * as long as the query. It may send more requests. */

@@ -1,6 +1,7 @@
 /* Builds the specs of actions from command arguments. */
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
 
 const struct action_ops *action_kind_named(const char *name)
 {

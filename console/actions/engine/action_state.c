@@ -1,4 +1,5 @@
 /* Questions about an action's state. They change nothing, so every part of the engine may ask. */
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 
 bool action_reversible(const struct action *a)

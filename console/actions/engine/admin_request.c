@@ -1,6 +1,8 @@
 #include "console/actions/engine/admin_request.h"
 
+#include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/rest_client.h"
 
 void admin_request_init(struct admin_request *r, struct admin_client *client,

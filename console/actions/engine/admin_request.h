@@ -5,9 +5,8 @@
  * callback runs. `done` runs once, asynchronously, unless the client is freed first. */
 #pragma once
 
-#include "common/wire/kafka_error.h"
+#include "common/client/cluster.h"
 #include "console/actions/engine/action.h"
-#include "console/cluster/admin_client.h"
 
 enum {
     ADMIN_TIMEOUT_MS = 10000,
@@ -68,11 +67,6 @@ struct admin_request {
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
                         admin_request_done_fn *done, void *ctx);
-/* Sends the current batch of `a` through its kind's send(). If `validate_only` is set, sends the
- * whole plan for validation. `a` must stay valid until `done` runs. */
-void admin_request_start(struct admin_request *r, struct admin_client *client,
-                         const struct action *a, bool validate_only, admin_request_done_fn *done,
-                         void *ctx);
 /* Sends one Kafka request of any version up to `max_version`. `body` must outlive the request. It
  * may be called several times, also from read_response(). */
 void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
@@ -83,9 +77,6 @@ void admin_request_set_result(struct admin_request *r, int16_t code, struct wire
 void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
                                   struct wire_str message);
 
-/* Sends AlterPartitionReassignments (KIP-455) or ElectLeaders (KIP-460) through any broker,
- * according to the phase of r->batch. */
-void admin_request_send_partitions(struct admin_request *r);
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 

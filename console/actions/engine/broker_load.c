@@ -1,5 +1,6 @@
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
 
+#include "console/model/meter.h"
 #include "console/model/planning.h"
 #include "console/model/tiering.h"
 

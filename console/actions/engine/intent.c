@@ -3,7 +3,9 @@
  *
  * Failure modes: the goal is cancelled or stays blocked, and the action ends without success. A
  * failover of the controller only delays the reports. */
-#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
+
+#include "console/model/healing.h"
 
 bool intent_awaits_controller(struct action_plan *plan, const struct model *m)
 {

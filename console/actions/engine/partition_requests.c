@@ -1,5 +1,10 @@
-/* Sends the requests of the partition phases, or calls the kind's own send(). */
+#include "console/actions/engine/partition_requests.h"
+
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/replica_dirs.h"
+#include "console/cluster/admin_client.h"
 
 enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
 enum { PREFERRED = 0, UNCLEAN = 1 };

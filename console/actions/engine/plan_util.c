@@ -1,6 +1,9 @@
 /* Helpers for building plans, shared by all types of action. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/model/dir_contents.h"
+#include "console/model/freshness.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {

@@ -1,3 +1,6 @@
+#include "console/actions/engine/replica_dirs.h"
+
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 
 bool replica_dirs_await(struct action_plan *plan, const struct model *m)

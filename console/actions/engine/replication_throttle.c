@@ -1,6 +1,7 @@
 #include "console/actions/engine/replication_throttle.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/model/healing.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 

@@ -8,8 +8,10 @@
  * batch has changed since the preview; the operator requests a stop. A plan that copies
  * data runs for long, so it first pauses to see whether health recovers. */
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/replication_throttle.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/replica_dirs.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/model/healing.h"
 
 bool action_has_more(const struct action *a)
 {

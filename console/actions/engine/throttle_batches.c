@@ -6,8 +6,11 @@
  * Failure modes: a batch that cannot be throttled is not started. If the action ends while replicas
  * are being copied, they stay throttled, and the outcome says how to remove the throttle. */
 
+#include "console/actions/engine/throttle_batches.h"
+
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/model/healing.h"
 
 enum { RATES_EVERY_MS = 5000, PROPAGATION_MS = 2000 };
 

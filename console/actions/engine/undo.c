@@ -1,7 +1,9 @@
 #include "console/actions/engine/undo.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/model/config_value.h"
+#include "console/model/healing.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
                       const char *format, ...)

@@ -34,5 +34,3 @@ bool undo_changed_nothing(const struct journal_entry *entry);
 /* The engine calls these after a kind's plan(), and after its done(). */
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);
 void undo_review_outcome(struct action *a);
-/* Appends "NAME  left out: REASON", sanitized for display. */
-void action_format_omission(const struct action_omission *o, char out[TEXT_MAX]);

@@ -35,18 +35,3 @@ const char *change_status(const struct change *c);
 const char *change_undo_obstacle(const struct change *c);
 /* Returns the listed changes as an array or, with `details`, the first one with its objects. */
 json_t *change_history_json(const struct change_history *h, bool details);
-
-/* Adds to snapshots what only this user's journal knows: the newest interrupted change, and the
- * brokers that were drained. */
-
-/* Starts zeroed. */
-struct journal_notices {
-    struct change_history list;
-    struct change_history interrupted; /* That change alone, with its rows. */
-    int64_t read_ms;
-};
-
-/* A poll_annotate_fn, whose context is a struct journal_notices. It reads the journal at most once
- * a second. An unreadable journal adds nothing; `change list` reports the error. */
-void journal_notices_apply(void *ctx, struct model *draft);
-void journal_notices_free(struct journal_notices *n);

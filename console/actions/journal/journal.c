@@ -14,9 +14,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "console/actions/engine/action_ops.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/clock.h"
+#include "console/model/healing.h"
 #include "console/model/json_strings.h"
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };

@@ -1,6 +1,7 @@
-#include "console/actions/journal/change_history.h"
+#include "console/actions/journal/journal_notices.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/model/healing.h"
 
 enum { READ_EVERY_MS = 1000 };
 

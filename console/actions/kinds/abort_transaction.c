@@ -5,7 +5,11 @@
  * markers (KIP-664). If its producer's epoch is still valid, the producer could join the partition
  * just before the marker and lose new records, so it is fenced first. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/transactions.h"
 
 enum { FENCE_RETRY_MS = 100, FENCE_ATTEMPTS = ADMIN_TIMEOUT_MS / FENCE_RETRY_MS };

@@ -4,9 +4,16 @@
  *
  * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
-#include "console/actions/kinds/resource_requests.h"
+#include "console/actions/kinds/alter_configs.h"
 
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/resource_requests.h"
+#include "console/model/command.h"
 #include "console/model/config_value.h"
+#include "console/model/healing.h"
 
 #define HIDDEN "(hidden)"
 
@@ -27,7 +34,6 @@ struct config_row {
 };
 
 static const struct action_ops alter_configs;
-extern const struct action_ops action_cordon, action_log_levels, action_subscription_config;
 
 static enum err parse_changes(struct action_spec *spec, struct err_text *text)
 {
@@ -782,15 +788,13 @@ static void read_response(struct admin_request *r, const void *body)
 
 static const struct action_ops alter_configs = {.name = "config", SHARED_OPERATIONS};
 ACTION_REGISTER(alter_configs);
-const struct action_ops action_log_levels = {
+ACTION_KIND(action_log_levels) = {
     .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
-ACTION_REGISTER(action_log_levels);
 /* The subscription's name is in spec->group, which the journal keeps. */
-const struct action_ops action_subscription_config = {.name = "subscription-config",
+ACTION_KIND(action_subscription_config) = {.name = "subscription-config",
                                                       .arguments = {action_spec_set_group},
                                                       .parse = parse_changes,
                                                       SHARED_OPERATIONS};
-ACTION_REGISTER(action_subscription_config);
 
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
                                                .parse = parse_changes};

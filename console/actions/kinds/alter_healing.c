@@ -1,6 +1,7 @@
 /* The commands that consist of one AlterSelfHealing request. */
 
-#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
+#include "console/model/healing.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
 

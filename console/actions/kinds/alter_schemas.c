@@ -2,6 +2,9 @@
  * because a registry can report success without making it. */
 
 #include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/cluster/registry_api.h"
 
 enum { READ_BACK_TIMEOUT_MS = 3000, SHOWN_REASONS = 6 };
@@ -251,11 +254,9 @@ static enum err undo_level(struct action_spec *spec, struct err_text *text)
     .send = send_change, .advance = read_back, .verify = verify, .state_label = "now",             \
     .failed = "Request failed", .arguments[0] = parse_subject
 
-const struct action_ops action_schema_register = {
+ACTION_KIND(action_schema_register) = {
     REGISTRY_ACTION, .name = "schema-register", .parse = parse_schema, .plan = plan_register,
     .irreversible = "records may already use the schema; the registry's own tools can delete it"};
-ACTION_REGISTER(action_schema_register);
-const struct action_ops action_schema_level = {REGISTRY_ACTION, .name = "schema-set-compatibility",
+ACTION_KIND(action_schema_level) = {REGISTRY_ACTION, .name = "schema-set-compatibility",
                                                .arguments[1] = parse_level, .plan = plan_level,
                                                .undo = undo_level};
-ACTION_REGISTER(action_schema_level);

@@ -8,6 +8,12 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/policy_preview.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
 

@@ -8,11 +8,15 @@
  * restore without end, so the action reports the error and stops following it. */
 #include <fnmatch.h>
 
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_security.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/cluster/admin_client.h"
+#include "console/model/backup.h"
+#include "console/model/freshness.h"
+#include "console/model/time_format.h"
 
 enum { ACLS_PER_REQUEST = 1000 };
-
-extern const struct action_ops action_backup_restore;
 
 struct backup_spec {
     struct catalog catalog;
@@ -435,7 +439,7 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
     .advance = follow, .verify = verify, .state_label = "now", .done = done,                       \
     .failed = "Request failed", .unknown = "The command can be repeated safely."
 
-const struct action_ops action_backup_restore = {FOLLOWED,
+ACTION_KIND(action_backup_restore) = {FOLLOWED,
                                                  .name = "backup-restore",
                                                  .query = query_catalog,
                                                  .reads_store = true,
@@ -444,7 +448,6 @@ const struct action_ops action_backup_restore = {FOLLOWED,
                                                  .api = "RestoreTopic",
                                                  .irreversible =
                                                      "remove a restored topic with `topic delete`"};
-ACTION_REGISTER(action_backup_restore);
 ACTION_KIND(action_backup_take_over) = {FOLLOWED, .name = "backup-take-over",
                                         .plan = plan_take_over, .api = "TakeOverTopic",
                                         .irreversible = "the copies replace the borrowed segments"};

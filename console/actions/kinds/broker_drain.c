@@ -1,4 +1,5 @@
 /* Moves all replicas off a broker. */
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
 
 static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,

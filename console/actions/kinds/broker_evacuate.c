@@ -4,6 +4,8 @@
  * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
  * leadership back. The new leader is the candidate that leads the fewest partitions. */
 
+#include "console/actions/engine/intent.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
 
 struct leader_counts {

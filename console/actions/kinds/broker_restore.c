@@ -1,6 +1,8 @@
 /* Moves leaderships back to a broker by undoing its evacuation. If the journal has none, as when
  * another operator evacuated the broker, the broker gets an even share of leaders instead. */
+#include "console/actions/engine/intent.h"
 #include "console/actions/journal/journal.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)

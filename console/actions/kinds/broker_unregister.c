@@ -1,6 +1,8 @@
 /* Removes the registration of a stopped broker (KIP-631). */
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)

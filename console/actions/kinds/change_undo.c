@@ -2,8 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"
-
-extern const struct action_ops action_undo;
+#include "console/actions/kinds/kinds.h"
 
 static enum err load_entry(struct action_spec *spec, struct err_text *text)
 {

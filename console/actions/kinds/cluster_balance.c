@@ -1,4 +1,5 @@
 /* Evens out leaders or disk usage across the brokers. */
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
 
 static bool plan_leaders(struct action_plan *plan, const struct action_spec *spec,

@@ -1,7 +1,13 @@
 /* Sets or removes the replication throttle of all brokers; see replication_throttle.h. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/model/healing.h"
+#include "console/model/units.h"
 
 enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
 

@@ -1,4 +1,8 @@
-#include "console/actions/kinds/reset_offsets.h"
+#include "console/actions/kinds/committed_offsets.h"
+
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/admin_request.h"
+#include "console/cluster/admin_client.h"
 
 enum {
     BY_NAME_MAX = 9, /* The last OffsetCommit version that identifies topics by name. */

@@ -1,6 +1,9 @@
 #include "console/actions/kinds/config_list.h"
 
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/model/config_value.h"
+#include "console/model/units.h"
 
 bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
 {

@@ -1,7 +1,11 @@
 /* The KEY=VALUE arguments of the commands that set configs. */
 #pragma once
 
-#include "console/actions/engine/action_ops.h"
+#include "console/model/text_format.h"
+
+struct action_plan;
+struct model;
+struct poll_scope;
 
 struct config_change {
     const char *key;

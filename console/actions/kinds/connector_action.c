@@ -6,8 +6,15 @@
 #include "console/actions/kinds/connector_action.h"
 
 #include "common/base/properties.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
 #include "console/cluster/config/connect_config.h"
+#include "console/cluster/connect_poller.h"
+#include "console/cluster/responses/connect.h"
+#include "console/model/json_strings.h"
 
 enum {
     SETTLE_MS = 3000,

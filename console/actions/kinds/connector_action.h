@@ -3,10 +3,9 @@
  */
 #pragma once
 
-#include "console/actions/engine/action_rest.h"
-#include "console/cluster/connect_poller.h"
-#include "console/cluster/responses/connect.h"
-#include "console/model/advice.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/model/connect.h"
+#include "console/model/connector_secrets.h"
 
 #define CONNECTOR_STATE_ROW "(state)"
 

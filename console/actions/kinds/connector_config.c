@@ -1,8 +1,13 @@
 /* Creates, reconfigures and deletes a connector. Each setting is one row. The plans that create and
  * delete a connector begin with a row for its state, and undo each other. */
+#include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
-
-extern const struct action_ops action_connector_create, action_connector_delete;
+#include "console/actions/kinds/kinds.h"
+#include "console/cluster/connect_poller.h"
+#include "console/cluster/responses/connect.h"
+#include "console/model/json_strings.h"
 
 /* Errors give an argument's position, because its text may be a misplaced password. */
 static enum err parse_settings(struct action_spec *spec, int first, json_t *config,
@@ -348,16 +353,13 @@ static enum err undo_delete(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-const struct action_ops action_connector_create = {CONNECTOR_OPS("create"), .parse = parse,
+ACTION_KIND(action_connector_create) = {CONNECTOR_OPS("create"), .parse = parse,
                                                    .query = query, .plan = plan_create,
                                                    .undo = undo_create};
-ACTION_REGISTER(action_connector_create);
 
-const struct action_ops action_connector_config = {CONNECTOR_OPS("config"), .parse = parse,
+ACTION_KIND(action_connector_config) = {CONNECTOR_OPS("config"), .parse = parse,
                                                    .query = query, .plan = plan_alter,
                                                    .undo = connector_undo};
-ACTION_REGISTER(action_connector_config);
 
-const struct action_ops action_connector_delete = {
+ACTION_KIND(action_connector_delete) = {
     CONNECTOR_OPS("delete"), .query = connector_query, .plan = plan_delete, .undo = undo_delete};
-ACTION_REGISTER(action_connector_delete);

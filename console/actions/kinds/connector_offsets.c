@@ -3,7 +3,14 @@
  * A sink's partition is written as "orders-3" and its offset as a number. Those of a source are
  * JSON objects. They are compared with sorted keys, but the worker finds a partition by its text,
  * so requests and the journal keep the key order in which the worker lists it. */
+#include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/cluster/connect_poller.h"
+#include "console/model/advice.h"
+#include "console/model/json_strings.h"
 
 static const char *format_object(struct arena *arena, const json_t *object, size_t flags)
 {
@@ -289,10 +296,9 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-const struct action_ops action_connector_offsets = {
+ACTION_KIND(action_connector_offsets) = {
     CONNECTOR_OPS("offsets"), .parse = parse,       .poll_scope = poll_scope,
     .query = query,           .plan = plan_offsets, .undo = connector_undo};
-ACTION_REGISTER(action_connector_offsets);
 
 const struct action_ops action_connector_reset = {CONNECTOR_OPS("offsets"), .query = query,
                                                   .plan = plan_offsets, .undo = connector_undo};

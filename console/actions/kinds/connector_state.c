@@ -1,7 +1,9 @@
 /* Restarts (KIP-745), pauses, stops (KIP-875) and resumes a connector. */
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
-
-extern const struct action_ops action_connector_pause, action_connector_stop;
+#include "console/actions/kinds/kinds.h"
+#include "console/model/advice.h"
 
 static enum err parse_restart(struct action_spec *spec, struct err_text *text)
 {
@@ -108,16 +110,14 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_connector_restart = {
+ACTION_KIND(action_connector_restart) = {
     CONNECTOR_OPS("restart"), .parse = parse_restart,
     .query = connector_query, .plan = plan_restart,
     .done = report_restart,   .irreversible = "a restart cannot be reversed"};
-ACTION_REGISTER(action_connector_restart);
 
 #define STATE_OPS                                                                                  \
     CONNECTOR_OPS("state"), .parse = parse_state, .query = connector_query, .plan = plan_state,    \
                             .undo = undo_state
-const struct action_ops action_connector_pause = {STATE_OPS};
+ACTION_KIND(action_connector_pause) = {STATE_OPS};
 const struct action_ops action_connector_stop = {STATE_OPS};
 const struct action_ops action_connector_resume = {STATE_OPS};
-ACTION_REGISTER(action_connector_pause);

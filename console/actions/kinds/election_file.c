@@ -1,8 +1,7 @@
 /* Preferred and unclean elections for the partitions in a file of kafka-leader-election.sh. */
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/json_file.h"
-
-extern const struct action_ops action_elect, action_unclean, action_unclean_file;
+#include "console/actions/kinds/kinds.h"
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {

@@ -1,8 +1,10 @@
 /* Deletes a group that has no members, with its offsets (KIP-229). The plan's data is its type. */
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/model/advice.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
-#include "console/model/advice.h"
 
 static bool has_internal_topics(const struct model_topology *t)
 {

@@ -1,9 +1,12 @@
 /* Removes members from a consumer group without waiting for their sessions to expire (KIP-345,
  * KIP-571). A row's `topic` is the member id, and its detail the instance id of a static member. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/group_type.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/advice.h"
+#include "console/model/group_type.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
 static enum err parse(struct action_spec *spec, struct err_text *text)

@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 bool json_file_reject(const struct json_file *f, const struct json_file_entry *e,
                       struct err_text *text)

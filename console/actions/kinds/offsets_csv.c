@@ -1,6 +1,6 @@
-#include "console/actions/kinds/reset_offsets.h"
+#include "console/actions/kinds/offsets_csv.h"
 
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 
 enum { MAX_FIELDS = 4 };
 

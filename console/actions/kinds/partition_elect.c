@@ -1,6 +1,8 @@
 /* Preferred leader elections: for one partition, or for those of a topic, a broker, the marked rows
  * or the whole cluster. Partitions whose preferred leader is unavailable are skipped. */
 
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
 
 static void validate(struct action_plan *plan, const struct model *m,

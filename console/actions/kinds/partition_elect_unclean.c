@@ -9,7 +9,9 @@
  * Failure modes: a partition is skipped if its logs cannot be compared or the choice cannot be
  * enforced. If the controller elects another replica, the outcome says so and counts that loss. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"
 
 /* Brokers that have this setting also report their logs to the controller. */

@@ -1,5 +1,6 @@
 /* Makes a given broker the leader of a partition. Kafka can only elect the preferred leader, so the
  * broker is first moved to the front of the replica list. */
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
 
 static void validate(struct action_plan *plan, const struct action_spec *spec,

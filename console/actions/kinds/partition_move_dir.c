@@ -6,12 +6,15 @@
  * Failure modes: a future replica that disappears counts as a failed move. Resume and undo compare
  * the journal with the current directories, so an undo also cancels the unfinished moves. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/model/dir_contents.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };
-
-extern const struct action_ops action_move_dir;
 
 struct planner {
     struct action_plan *plan;
@@ -345,7 +348,7 @@ static int64_t copy_rate(const struct action_spec *spec, const struct model *m)
     return rate == INT64_MAX ? MODEL_NONE : rate > 0 ? rate : 1;
 }
 
-const struct action_ops action_move_dir = {
+ACTION_KIND(action_move_dir) = {
     .name = "move-dir",
     .parse = parse,
     .poll_scope = poll_scope,
@@ -368,6 +371,5 @@ const struct action_ops action_move_dir = {
     .resume = action_replan,
     .checks_topic_ids = true,
 };
-ACTION_REGISTER(action_move_dir);
 
 const struct action_ops action_empty_dir = {.parse = parse};

@@ -3,6 +3,7 @@
  * Removed replicas are deleted only after the added ones have joined the ISR. Until then,
  * cancelling restores the original replicas. */
 
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
 #include "console/model/tiering.h"
 

@@ -5,7 +5,12 @@
  * reassigned it, it is left out. */
 #include "console/actions/kinds/partition_replay.h"
 
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/replica_dirs.h"
+#include "console/actions/engine/undo.h"
+#include "console/model/healing.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 

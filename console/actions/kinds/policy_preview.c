@@ -1,5 +1,7 @@
-#include "console/actions/kinds/alter_security.h"
+#include "console/actions/kinds/policy_preview.h"
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/model/security_syntax.h"
 
 enum { RULES_PER_PREVIEW = 500, LINE_END_BYTES = 32 };

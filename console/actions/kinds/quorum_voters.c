@@ -4,6 +4,10 @@
  * The quorum's leader checks that a new voter is reachable and has caught up. */
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
 
 enum { MAX_LISTENERS = 16 };
 

@@ -7,10 +7,16 @@
  * Failure modes: an entry that the cluster cannot satisfy rejects the whole file. An offline
  * partition is skipped, because its batch would never end. */
 
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/json_file.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
+#include "console/model/freshness.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 

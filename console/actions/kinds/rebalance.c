@@ -1,6 +1,9 @@
 #include "console/actions/kinds/rebalance.h"
 
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/intent.h"
+#include "console/model/healing.h"
+#include "console/model/planning.h"
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */
 static const char cancellation[] = "cancels its reassignment";

@@ -1,8 +1,8 @@
 /* The plan of a bulk reassignment, shared by the kinds that let placement.h choose the replicas. */
 #pragma once
 
+#include "common/placement/placement.h"
 #include "console/actions/kinds/partition_replay.h"
-#include "console/model/planning.h"
 
 /* A placement_goal in terms of the snapshot. */
 struct rebalance_goal {

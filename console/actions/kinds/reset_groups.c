@@ -5,6 +5,11 @@
  * request that fails ends the action, and the remaining rows count as failed. */
 #include <fnmatch.h>
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/offsets_csv.h"
 #include "console/actions/kinds/reset_offsets.h"
 
 /* The data of a plan: the resets whose rows it lists, in the same order. */

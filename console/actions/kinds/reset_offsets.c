@@ -5,12 +5,22 @@
  *
  * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
  * that an undo recreates a deleted group with the right type. */
+#include "console/actions/kinds/reset_offsets.h"
+
 #include <fnmatch.h>
 
-#include "console/actions/kinds/reset_offsets.h"
-#include "console/model/group_type.h"
-#include "console/model/topology.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/committed_offsets.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/share_offsets.h"
+#include "console/cluster/admin_client.h"
 #include "console/model/advice.h"
+#include "console/model/group_type.h"
+#include "console/model/time_format.h"
+#include "console/model/topology.h"
 
 enum { COORDINATOR_RETRY_MS = 100 };
 
@@ -772,7 +782,7 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
     return matching == a->plan.row_count;
 }
 
-const struct action_ops action_reset = {
+ACTION_KIND(action_reset) = {
     .name = "reset",
     .parse = parse,
     .resolve = resolve,
@@ -787,6 +797,5 @@ const struct action_ops action_reset = {
     .undo = undo,
     RESET_OFFSETS_OPS,
 };
-ACTION_REGISTER(action_reset);
 
 const struct action_ops action_create_share_group = {.parse = parse_share};

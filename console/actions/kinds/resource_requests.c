@@ -1,5 +1,7 @@
 #include "console/actions/kinds/resource_requests.h"
 
+#include "console/actions/engine/admin_request.h"
+
 void resource_requests_create_topics(struct admin_request *r, const struct resource_change *topics,
                                      int count)
 {

@@ -3,7 +3,13 @@
  * must outlive the request. */
 #pragma once
 
+#include "common/client/cluster.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/wire.h"
 #include "console/actions/kinds/config_list.h"
+#include "console/model/model.h"
+
+struct admin_request;
 
 struct resource_change {
     const char *name;
@@ -33,18 +39,3 @@ void resource_requests_delete_topics(struct admin_request *r, const struct resou
 void resource_requests_alter_configs(struct admin_request *r, struct cluster_target target,
                                      enum config_resource type,
                                      const struct resource_change *resources, int count);
-
-/* The parts of `topic alter-config` that `cluster apply` shares. */
-
-/* Like model_find_setting(), but also knows the configs that barnabasd lists only while they are
- * set. Apache Kafka refuses to set them. */
-const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,
-                                                             const char *key);
-/* Adds and returns a row that changes the config `now` of `t`. Appends "OLD -> NEW" to `out`. */
-struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
-                                               const struct model_topic *t,
-                                               const struct model_setting *now,
-                                               struct config_change change, char out[TEXT_MAX]);
-/* Returns true if `value` lowers any of a topic's retention limits, or gives it another cleanup
- * policy. NULL removes the override; an unknown inherited value counts as the worst case. */
-bool alter_configs_changes_retention(const struct model_setting *now, const char *value);

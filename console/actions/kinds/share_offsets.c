@@ -1,4 +1,7 @@
-#include "console/actions/kinds/reset_offsets.h"
+#include "console/actions/kinds/share_offsets.h"
+
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/admin_request.h"
 
 enum { NO_START_OFFSET = -1 };
 

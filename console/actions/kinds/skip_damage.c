@@ -2,8 +2,11 @@
  * it. One replica replaces the range with an empty batch, and the others repair themselves from
  * that replica. The action is done when no live replica reports the range. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/model/damage.h"
+#include "console/model/freshness.h"
 #include "console/model/tiering.h"
 
 /* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */

@@ -1,7 +1,11 @@
 /* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"
 #include "console/model/advice.h"
+#include "console/model/security.h"
 
 enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
 

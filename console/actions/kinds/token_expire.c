@@ -1,4 +1,6 @@
 /* Removes a delegation token. */
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,

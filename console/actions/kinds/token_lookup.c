@@ -1,6 +1,10 @@
 #include "console/actions/kinds/token_lookup.h"
 
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/cluster/responses/tokens.h"
+#include "console/model/time_format.h"
+#include "console/model/units.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

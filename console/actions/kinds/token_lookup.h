@@ -2,7 +2,15 @@
  * identify a token by its HMAC, which snapshots lack. */
 #pragma once
 
-#include "console/actions/engine/action_ops.h"
+#include "common/wire/wire.h"
+#include "console/model/model.h"
+#include "console/model/text_format.h"
+
+struct action;
+struct action_plan;
+struct action_query;
+struct action_spec;
+struct admin_request;
 
 /* The spec->data of a token action begins with this struct. */
 struct token_target {

@@ -1,7 +1,10 @@
 /* Moves the expiry of a delegation token, within the cluster's limits. */
 
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"
 #include "console/cluster/responses/tokens.h"
+#include "console/model/time_format.h"
 
 struct renewal {
     struct token_target target;

@@ -1,4 +1,7 @@
 /* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 
 static enum err set_total(struct action_spec *spec, const char *word, struct err_text *text)

@@ -1,5 +1,8 @@
 /* Creates a topic. */
 
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,

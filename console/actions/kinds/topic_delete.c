@@ -1,7 +1,10 @@
 /* Deletes a topic, and undeletes or purges one whose data the cluster holds. */
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
-
-extern const struct action_ops action_topic_hold, action_topic_undelete, action_topic_purge;
+#include "console/model/time_format.h"
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
@@ -230,10 +233,8 @@ static bool verify_undelete(const struct action *a, const struct model *m, char 
     .state_label = "topic", .failed = "Request failed", .api = "AlterDeletedTopic",                \
     .checks_topic_ids = true
 
-const struct action_ops action_topic_undelete = {HELD, .name = "topic-undelete",
+ACTION_KIND(action_topic_undelete) = {HELD, .name = "topic-undelete",
                                                  .verify = verify_undelete,
                                                  .irreversible = "use `topic delete` instead"};
-ACTION_REGISTER(action_topic_undelete);
-const struct action_ops action_topic_purge = {HELD, .name = "topic-purge", .verify = verify_purge,
+ACTION_KIND(action_topic_purge) = {HELD, .name = "topic-purge", .verify = verify_purge,
                                               .irreversible = "erased records cannot be restored"};
-ACTION_REGISTER(action_topic_purge);

@@ -1,4 +1,5 @@
 /* Changes a topic's replication factor. */
+#include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
 
 static enum err set_factor(struct action_spec *spec, const char *word, struct err_text *text)

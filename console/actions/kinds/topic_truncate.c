@@ -1,9 +1,14 @@
 /* Deletes the records of a topic or partition that precede an offset or a time, by raising the log
  * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/json_file.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/model/config_value.h"
+#include "console/model/time_format.h"
 
 /* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
 struct truncation {

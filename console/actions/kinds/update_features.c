@@ -1,7 +1,12 @@
 /* Raises or lowers the cluster's feature levels (KIP-584, KIP-778). The controller checks that all
  * nodes support a level, and refuses a downgrade that would lose metadata. */
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/kinds/kinds.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2 }; /* FeatureUpdate.UpgradeType */
 
@@ -17,7 +22,6 @@ struct feature_update {
 };
 
 static const struct action_ops update_features;
-extern const struct action_ops action_upgrade_feature;
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {

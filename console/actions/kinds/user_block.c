@@ -1,11 +1,11 @@
 /* `user block` and `user unblock`. They end when every node has applied the change. */
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/model/security_syntax.h"
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
-
-extern const struct action_ops action_user_block, action_user_unblock;
 
 static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
 {
@@ -127,8 +127,6 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .state_label = "now", .failed = "Request failed", .api = "BlockPrincipal",                     \
     .advice = action_common_advice, .undo = replan_block, .resume = replan_block
 
-const struct action_ops action_user_block = {BLOCKING, .name = "user-block",
+ACTION_KIND(action_user_block) = {BLOCKING, .name = "user-block",
                                              .needs.parts = SECURITY_ENTRY_PARTS};
-ACTION_REGISTER(action_user_block);
-const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock"};
-ACTION_REGISTER(action_user_unblock);
+ACTION_KIND(action_user_unblock) = {BLOCKING, .name = "user-unblock"};

@@ -2,12 +2,14 @@
  * parse the values.
  * Failure modes: a setting that needs Java code is refused, unless security.protocol leaves it
  * unused. As in Kafka, an unknown or unused property is no error, but the notice names it. */
-#include "console/cluster/config/client_config.h"
+#include "console/cluster/config/client_properties.h"
 
 #include "common/base/properties.h"
 #include "common/providers/config_providers.h"
 #include "common/sasl/secret_text.h"
+#include "common/secrets/read_file.h"
 #include "common/secrets/secrets.h"
+#include "console/cluster/config/client_config.h"
 #include "console/cluster/config/iam_login.h"
 
 enum { MAX_ENTRIES = 10000 };

@@ -3,8 +3,9 @@
 #include "common/base/ini.h"
 #include "common/client/cluster.h"
 #include "common/jvm/jvm_options.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 #include "console/cluster/config/client_config.h"
+#include "console/cluster/config/client_properties.h"
 #include "console/cluster/config/connect_config.h"
 
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };

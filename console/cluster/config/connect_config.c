@@ -1,5 +1,7 @@
 #include "console/cluster/config/connect_config.h"
 
+#include "common/base/config.h"
+
 int connect_config_list(const struct settings *s, struct connect_endpoint out[CONNECT_MAX_CLUSTERS])
 {
     int count = 0;

@@ -3,7 +3,9 @@
  * are never inherited, so one cluster's credentials cannot reach another. */
 #pragma once
 
-#include "common/base/config.h"
+#include "common/base/prelude.h"
+
+struct settings;
 
 #define CONNECT_DEFAULT_CLUSTER "default"
 #define CONNECT_UNCONFIGURED_TEXT                                                                  \

@@ -2,14 +2,20 @@
 
 #include <unistd.h>
 
-#include "common/client/sasl_client.h"
-#include "common/kerberos/kerberos.h"
-#include "common/sasl/mechanism.h"
-#include "console/cluster/config/client_config.h"
 #include "common/client/client_tls.h"
-#include "console/cluster/config/iam_login.h"
 #include "common/client/oauth_login.h"
+#include "common/client/sasl_client.h"
 #include "common/jvm/jvm_options.h"
+#include "common/kerberos/kerberos.h"
+#include "common/net/socks.h"
+#include "common/net/tls_socks_handshake.h"
+#include "common/sasl/jaas.h"
+#include "common/sasl/kerberos_login.h"
+#include "common/sasl/mechanism.h"
+#include "common/secrets/read_file.h"
+#include "console/cluster/config/client_config.h"
+#include "console/cluster/config/iam_login.h"
+#include "console/cluster/config/password_source.h"
 
 #define JAAS_FILE_PROPERTY "java.security.auth.login.config"
 

@@ -5,7 +5,6 @@
 #include "common/client/cluster.h"
 #include "common/net/net.h"
 #include "common/net/tls.h"
-#include "common/secrets/secrets.h"
 
 struct settings;
 struct connection_options;
@@ -42,14 +41,3 @@ const struct net_tls_expiry *connection_options_certificate(const struct connect
                                                             const char *host, uint16_t port);
 /* Returns how long before its expiry a certificate is reported. */
 int64_t connection_options_warning_ms(const struct connection_options *c);
-
-/* Obtains passwords without showing them or taking them from the command line. */
-
-/* Uses the first available source: the first line of `file` (may be NULL), the BARNABAS_PASSWORD
- * environment variable, or a terminal prompt. Free *out with password_free(). Returns ERR_NOT_FOUND
- * if there is no source, and ERR_CANCELLED if the user aborts the prompt. Both functions return
- * ERR_INVALID for a ${...} placeholder that was not typed. */
-enum err password_get(const char *file, const char *user, char **out, struct err_text *text);
-/* Reads a password to set: the first line of `file`, or of standard input if that is not a
- * terminal, or else from a prompt that asks twice. */
-enum err password_get_new(const char *file, char **out, struct err_text *text);

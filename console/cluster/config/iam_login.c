@@ -20,7 +20,7 @@
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
 #include "common/sasl/scram.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 #include "console/model/clock.h"
 
 enum {

@@ -1,10 +1,11 @@
-#include "console/cluster/config/connection_options.h"
+#include "console/cluster/config/password_source.h"
 
 #include <fcntl.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "common/sasl/secret_text.h"
+#include "common/secrets/read_file.h"
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
 

@@ -1,7 +1,7 @@
-/* Applies the broker section of a DescribeStatistics response. Its counters are cumulative, so
- * rates and latencies are their change over a window of 5 to 10 seconds. */
+#include "console/cluster/responses/broker_statistics.h"
 
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };

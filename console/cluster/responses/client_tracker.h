@@ -6,7 +6,8 @@
 #pragma once
 
 #include "common/wire/messages.h"
-#include "console/model/clients.h"
+
+struct model;
 
 enum {
     CLIENT_WINDOW_MS = 3500,

@@ -1,7 +1,9 @@
 /* Applies responses about brokers, topics, partitions, offsets and the metadata quorum. */
 
 #include "common/wire/kafka_error.h"
+#include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/text_format.h"
 #include "console/model/tiering.h"
 
 bool is_authorization_error(int16_t error_code)

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 

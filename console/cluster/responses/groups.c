@@ -3,6 +3,8 @@
  * Any client can choose what its group contains, so a group that is too large gets an error in
  * place of its members or offsets, and the other groups stay visible. */
 
+#include "console/cluster/responses/groups.h"
+
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"

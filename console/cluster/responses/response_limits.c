@@ -1,5 +1,6 @@
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/response_limits.h"
 
+#include "common/wire/messages.h"
 #include "common/wire/reflection.h"
 
 /* No topic name and no host name is longer than NAME_BYTES. */

@@ -1,7 +1,9 @@
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/statistics.h"
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
+#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
 #include "console/model/group_type.h"
 

@@ -1,7 +1,8 @@
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/restore.h"
+#include "console/model/backup.h"
 #include "console/model/broker_status.h"
 
 enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */

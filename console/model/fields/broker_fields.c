@@ -1,8 +1,10 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
 
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/fields/rows.h"
+#include "console/model/freshness.h"
 #include "console/model/outage.h"
 
 struct latency {

@@ -1,8 +1,10 @@
 /* The fields of the snapshot itself, and of its settings, quorum, health and events. See rows.h for
  * the notation. */
+#include "console/model/causes.h"
 #include "console/model/fields/rows.h"
-#include "console/model/totals.h"
-#include "console/model/connect.h"
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
+#include "console/model/throughput.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
 {

@@ -1,8 +1,11 @@
 /* The fields of groups, with their members, offsets and topologies. See rows.h for the notation. */
 #include "console/model/fields/rows.h"
+#include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
+#include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
-#include "console/model/rate_and_lag_trends.h"
+#include "console/model/lag_history.h"
 #include "console/model/topology.h"
 #include "console/model/totals.h"
 

@@ -1,5 +1,6 @@
 /* The fields of the schema registry's listings. */
 #include "console/model/fields/rows.h"
+#include "console/model/model.h"
 #include "console/model/registry.h"
 
 /* clang-format off */

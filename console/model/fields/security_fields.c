@@ -1,6 +1,7 @@
 /* The fields of users, ACLs, quotas, certificates and tokens. See rows.h for the notation. */
 
 #include "console/model/fields/rows.h"
+#include "console/model/security.h"
 #include "console/model/security_syntax.h"
 
 static struct field_value list_entities(const struct field_source *at)

@@ -1,7 +1,8 @@
 /* The fields of topics, partitions and replicas. See rows.h for the notation. */
 #include "console/model/fields/rows.h"
-#include "console/model/totals.h"
+#include "console/model/throughput.h"
 #include "console/model/tiering.h"
+#include "console/model/totals.h"
 
 /* Estimates the largest follower lag in bytes from the average record size. */
 static struct field_value estimate_lag_bytes(const struct model_partition *p)

@@ -4,6 +4,7 @@
 
 #include "console/model/clients.h"
 #include "console/model/damage.h"
+#include "console/model/fields.h"
 #include "console/model/health_conditions.h"
 #include "console/model/topology.h"
 

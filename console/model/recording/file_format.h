@@ -1,7 +1,7 @@
 /* The format of the files in which the console records cluster history for playback. */
 #pragma once
 
-#include "console/model/model.h"
+#include "common/base/prelude.h"
 
 #define RECORDING_SUFFIX ".tape"
 #define RECORDING_MAGIC  "barnabas tape13\n"
@@ -29,15 +29,3 @@ struct recording_header {
 
 /* Parses a cluster snapshot header. Returns false if it is malformed. */
 bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h);
-
-/* Anonymizes a cluster snapshot so that it can be shared.
- *
- * Each name is replaced by a salted hash, so references between objects stay consistent. Internal
- * topic names are kept, and error messages are removed. */
-
-enum { REDACT_SALT_BYTES = 32 };
-
-void redact_salt(uint8_t salt[REDACT_SALT_BYTES]);
-/* Returns an immutable copy of `m` with its names replaced by hashes. Release it with
- * model_unref(). */
-const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES]);

@@ -24,7 +24,7 @@ enum {
 struct recorder;
 
 /* Creates a recorder that writes to `folder`/<cluster id>, creating directories on the first write.
- * If `redacted` is true, names are replaced by hashes (file_format.h). */
+ * If `redacted` is true, names are replaced by hashes (redact.h). */
 struct recorder *recorder_new(const char *folder, bool redacted);
 void recorder_free(struct recorder *r); /* Accepts NULL. */
 /* Appends a cluster snapshot, unless it has no cluster id or follows the previous one too soon.

@@ -1,9 +1,10 @@
-#include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 
 #include <openssl/evp.h>
 #include <unistd.h>
 
 #include "console/model/clients.h"
+#include "console/model/fields.h"
 
 struct redactor {
     const struct model *original;

@@ -12,6 +12,7 @@
 #include "common/base/crc32c.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 #include "console/model/state_directory.h"
 

@@ -27,9 +27,3 @@ const struct protobuf_type *protobuf_pool_find(const struct protobuf_pool *pool,
                                                struct wire_bytes name);
 /* Returns a type without fields whose nested types are the messages of the last file added. */
 const struct protobuf_type *protobuf_pool_last_file(const struct protobuf_pool *pool);
-
-/* Shows Protobuf types for which there is a descriptor but no source text. */
-
-/* Appends `type` and up to 1,000 types that it uses, other than the well-known ones. The notation
- * is that of a .proto file, but names are full, nothing is nested and options are left out. */
-void protobuf_text_append(const struct protobuf_type *type, struct bytes *out);

@@ -1,4 +1,4 @@
-#include "console/records/protobuf/protobuf_pool.h"
+#include "console/records/protobuf/protobuf_text.h"
 
 enum { MAX_TYPES = 1000, MAX_TEXT_BYTES = 4 << 20 };
 

@@ -1,6 +1,8 @@
 #include "console/model/broker_status.h"
-#include "console/ui/views/view.h"
+#include "console/model/freshness.h"
 #include "console/model/outage.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 static void address_value(const struct row *row, struct cell *c)
 {

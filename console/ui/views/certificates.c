@@ -1,4 +1,5 @@
 /* The certificates view: when the TLS certificates of the brokers and of the console expire. */
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void holder_value(const struct row *row, struct cell *c)

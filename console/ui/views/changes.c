@@ -2,6 +2,8 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/change_history.h"
+#include "console/model/time_format.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static bool is_incomplete(const struct change *c)

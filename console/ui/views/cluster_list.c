@@ -1,5 +1,6 @@
 /* The cluster list (the ":contexts" command), which shows the health of each cluster defined in
  * console.ini. Pressing Enter connects to the selected cluster. */
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void health_value(const struct row *row, struct cell *c)

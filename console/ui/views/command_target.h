@@ -4,6 +4,8 @@
 #include "console/model/security_syntax.h"
 #include "console/ui/views/view.h"
 
+struct command;
+
 struct command_target {
     struct view_target view; /* Points into `line` and the arguments, so do not copy the struct. */
     char line[SECURITY_LINE_BYTES];

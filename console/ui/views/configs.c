@@ -2,6 +2,7 @@
  * The loggers view shows a broker's log levels, which Kafka also treats as settings. */
 
 #include "console/model/config_value.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 struct line {

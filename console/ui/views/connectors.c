@@ -1,6 +1,7 @@
 /* The views of Kafka Connect: the connectors, one connector, its offsets, and the plug-ins. */
 #include "common/base/utf8.h"
 #include "console/model/connect.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 enum { SINK_LAG_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };

@@ -1,6 +1,6 @@
 /* The damage view: one row for each damaged range of each replica. */
 #include "console/model/damage.h"
-
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 DEFINE_STYLE(style_state, struct damaged_range,

@@ -1,5 +1,7 @@
 /* The events view: changes observed since the console started, newest first. */
 
+#include "console/model/time_format.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 /* Shows the local time of day without a date, for comparison with broker logs. */

@@ -1,4 +1,5 @@
 /* The features view: the cluster's feature levels (KIP-584), and those that one broker supports. */
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 DEFINE_STYLE(style_level, struct model_feature,

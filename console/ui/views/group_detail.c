@@ -1,11 +1,18 @@
 /* The view of one group. It has a row for each assigned or committed partition and each idle
  * member. */
-#include "console/ui/views/details.h"
+#include "console/ui/views/group_detail.h"
 
-#include "console/model/group_progress.h"
+#include "console/model/advice.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
+#include "console/model/group_obstacle.h"
+#include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
-#include "console/model/advice.h"
+#include "console/model/totals.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */

@@ -2,7 +2,10 @@
 
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
-#include "console/ui/views/details.h"
+#include "console/model/totals.h"
+#include "console/term/column.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/view.h"
 
 struct line {
     const struct model_member *member;

@@ -1,6 +1,8 @@
 /* The tasks of a streams group. A task has a row for each member that runs it or keeps a copy. */
 #include "console/model/topology.h"
-#include "console/ui/views/details.h"
+#include "console/term/column.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/view.h"
 
 static const void *member_of(const struct row *row)
 {

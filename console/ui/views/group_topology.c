@@ -1,6 +1,8 @@
 /* The topology of a streams group: the topics of each subtopology, and whether they are usable. */
 #include "console/model/topology.h"
-#include "console/ui/views/details.h"
+#include "console/term/column.h"
+#include "console/ui/views/group_detail.h"
+#include "console/ui/views/view.h"
 
 struct line {
     const struct topology_topic *topic;

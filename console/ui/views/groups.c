@@ -1,6 +1,10 @@
-#include "console/ui/views/view.h"
-#include "console/model/group_progress.h"
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
+#include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
+#include "console/model/totals.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 DEFINE_CELL(protocol_value, struct model_group,
             cell_text(c, it->protocol != NULL && it->protocol[0] == '\0' ? glyph(GLYPH_NONE)

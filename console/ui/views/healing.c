@@ -1,6 +1,7 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
 #include "console/model/healing.h"
-
+#include "console/model/meter.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 DEFINE_ROW_TEST(is_blocked, struct model_goal, it->obstacle_count > 0)

@@ -2,6 +2,7 @@
  * current screen and one row for each section. A filter searches all sections. */
 
 #include "console/model/command.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 /* What a line of the help table shows; stored in row_id.number. */

@@ -2,6 +2,8 @@
  * directories. */
 
 #include "console/model/damage.h"
+#include "console/model/meter.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void used_value(const struct row *row, struct cell *c)

@@ -1,8 +1,11 @@
 /* The views of one record in full: a record that was read, its schemas, or one that is about to be
  * produced. */
-#include "console/ui/views/details.h"
+#include "console/ui/views/message_detail.h"
 
 #include "common/base/utf8.h"
+#include "console/model/time_format.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 enum { MAX_LINES = 4000, BYTES_PER_LINE = 64 };
 

@@ -1,5 +1,8 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
 
+#include "console/model/meter.h"
+#include "console/model/time_format.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 enum { CELL_INPUT_BYTES = 240, METER_CELLS = 20 };

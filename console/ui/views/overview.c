@@ -4,7 +4,12 @@
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
 #include "console/model/health_conditions.h"
+#include "console/model/throughput.h"
+#include "console/model/totals.h"
+#include "console/term/column.h"
 #include "console/ui/views/overview_internal.h"
 
 DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REASON_NONE)

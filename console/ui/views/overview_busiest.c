@@ -1,7 +1,9 @@
 /* Finds and draws the overview's hot partition and top client. */
 
+#include "console/term/column.h"
+#include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/short_names.h"
 
 enum { LABEL_CELLS = 11, MAX_DETAILS = 2 };
 

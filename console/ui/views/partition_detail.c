@@ -1,6 +1,13 @@
 /* One partition's writers and readers, above its most frequent keys and its replicas. */
 
-#include "console/ui/views/details.h"
+#include "console/ui/views/partition_detail.h"
+
+#include "console/model/client_groups.h"
+#include "console/model/clients.h"
+#include "console/term/column.h"
+#include "console/term/panel.h"
+#include "console/ui/views/replicas.h"
+#include "console/ui/views/view.h"
 
 /* A writer or a reader. */
 struct participant {

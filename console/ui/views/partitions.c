@@ -1,7 +1,11 @@
 #include "console/actions/engine/action_ops.h"
-#include "console/model/tiering.h"
-#include "console/ui/views/details.h"
 #include "console/model/connect.h"
+#include "console/model/freshness.h"
+#include "console/model/group_causes.h"
+#include "console/model/tiering.h"
+#include "console/term/column.h"
+#include "console/ui/views/replicas.h"
+#include "console/ui/views/view.h"
 
 DEFINE_STYLE(style_topic, struct model_partition, it->topic->internal ? STYLE_DIM : STYLE_NORMAL)
 

@@ -1,3 +1,5 @@
+#include "console/model/freshness.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void role_value(const struct row *row, struct cell *c)

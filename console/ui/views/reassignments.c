@@ -1,8 +1,11 @@
 /* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
 
-#include "console/ui/views/view.h"
+#include "console/model/freshness.h"
 #include "console/model/healing.h"
+#include "console/model/meter.h"
 #include "console/model/tiering.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 enum { METER_CELLS = 10 };
 

@@ -1,4 +1,10 @@
-#include "console/ui/views/details.h"
+#include "console/ui/views/replicas.h"
+
+#include "console/model/freshness.h"
+#include "console/term/column.h"
+#include "console/term/panel.h"
+#include "console/ui/views/short_names.h"
+#include "console/ui/views/view.h"
 
 /* An in-sync follower with less time lag than this may only have a batch in flight. */
 enum { IN_FLIGHT_MS = 2500 };

@@ -1,5 +1,7 @@
 #include "console/ui/views/security.h"
 
+#include "console/term/column.h"
+
 bool security_is_view(enum view_id id)
 {
     return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;

@@ -1,7 +1,9 @@
 /* The parts of the Security tab around its table: the line of lists above, and the panels below. */
 
+#include "console/term/column.h"
+#include "console/term/panel.h"
 #include "console/ui/views/security.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/short_names.h"
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
 

@@ -1,4 +1,4 @@
-#include "console/ui/views/details.h"
+#include "console/ui/views/short_names.h"
 
 #include "console/term/name_set.h"
 

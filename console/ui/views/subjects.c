@@ -1,6 +1,7 @@
 /* The views of a schema registry: subjects, versions, one version's text, a diff and a check. */
 #include "console/cluster/registry_api.h"
 #include "console/model/json_strings.h"
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 enum { MAX_LINES = 50000, MAX_EDITS = 2000, CONTEXT_LINES = 3, LINE_CELLS = 76 };

@@ -1,4 +1,5 @@
 /* The tokens view: the delegation tokens that the console's user may see. */
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void renewers_value(const struct row *row, struct cell *c)

@@ -1,6 +1,10 @@
-#include "console/model/tiering.h"
-#include "console/ui/views/view.h"
+#include "console/model/backup.h"
 #include "console/model/connect.h"
+#include "console/model/freshness.h"
+#include "console/model/tiering.h"
+#include "console/model/totals.h"
+#include "console/term/column.h"
+#include "console/ui/views/view.h"
 
 /* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
 struct consumers {

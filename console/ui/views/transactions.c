@@ -1,6 +1,7 @@
 /* The list of transactions, and the partitions of one transaction. */
+#include "console/model/freshness.h"
 #include "console/model/transactions.h"
-
+#include "console/term/column.h"
 #include "console/ui/views/view.h"
 
 static void cell_status(struct cell *c, enum transaction_status status)

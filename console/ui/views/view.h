@@ -5,10 +5,10 @@
 #pragma once
 
 #include "console/model/clients.h"
-#include "console/model/totals.h"
 #include "console/records/format.h"
 #include "console/records/key_sample.h"
 #include "console/records/record_list.h"
+#include "console/term/column.h"
 #include "console/term/table.h"
 
 /* The id and the operations of each view. */
@@ -142,7 +142,7 @@ struct view {
     void *extra;
     struct arena arena;  /* Likewise, for several allocations. */
     const void *summary; /* What load() has prepared in `arena` for head(), or NULL. */
-    /* The latest sample of VIEW_PARTITION, or NULL. key_session.c sets it; the view owns it. */
+    /* The latest sample of VIEW_PARTITION, or NULL. key_session.h sets it; the view owns it. */
     struct key_summary *keys;
     /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
     struct record_list *records;

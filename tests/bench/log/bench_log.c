@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "broker/log/log.h"
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

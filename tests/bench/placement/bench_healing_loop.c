@@ -13,7 +13,7 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
 #include "broker/metadata/owned_moves.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

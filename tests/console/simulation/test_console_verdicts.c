@@ -17,7 +17,7 @@
 #include "console/app/print_view_once.h"
 #include "console/cluster/session.h"
 #include "console/model/causes.h"
-#include "console/model/model.h"
+#include "console/model/freshness.h"
 #include "tests/console/simulation/environment.h"
 
 enum {

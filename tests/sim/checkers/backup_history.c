@@ -10,6 +10,7 @@
 #include "broker/tier/backup.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/repair/damage.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 

@@ -16,6 +16,7 @@
 #include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader_recovery.h"
+#include "broker/replica/log_position_query.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"

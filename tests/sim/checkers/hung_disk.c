@@ -5,6 +5,7 @@
  * - A broker stops accepting writes for a partition that it has lost.
  * - No ISR falls below min.insync.replicas, and replicas on healthy disks stay in theirs.
  * - A slow disk never counts as hung. */
+#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/simulation.h"

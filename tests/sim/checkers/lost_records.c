@@ -12,7 +12,9 @@
 
 #include <string.h>
 
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/replica/follower.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/exemptions.h"

@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/replica/read.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"
+#include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/disaster.h"

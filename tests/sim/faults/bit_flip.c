@@ -10,6 +10,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"

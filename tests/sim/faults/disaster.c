@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "broker/env/object_store.h"
 #include "common/base/assert.h"
 
 enum { AMID_FAULTS_PERCENT = 75, THIRD_CLUSTER_PERCENT = 25, LOST_OBJECT_PERCENT = 12 };

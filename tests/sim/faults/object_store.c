@@ -1,5 +1,6 @@
 #include "tests/sim/faults/object_store.h"
 
+#include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"

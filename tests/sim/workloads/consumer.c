@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "broker/log/format/format.h"
+#include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/object_store.h"

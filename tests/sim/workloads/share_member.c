@@ -7,6 +7,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/record_iterator.h"
 #include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/share_group.h"
 

@@ -9,6 +9,9 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 
+#include "broker/metadata/internal_topics.h"
+#include "common/wire/record_iterator.h"
+
 enum { THINK_MS = 150, REREAD_THINK_MS = 50, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 20 };
 
 struct partition_reader {

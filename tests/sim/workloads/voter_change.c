@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/quorum/voter_history.h"
+#include "broker/quorum/voter_set.h"
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/messages.h"

@@ -7,6 +7,8 @@
 
 #include "broker/api/handlers.h"
 
+#include "common/wire/kafka_error.h"
+
 static struct sequence_guard_key key_of(int64_t producer_id)
 {
     struct uuid none = uuid_zero();

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/config/config_report.h"
 
 /* `ctx` is an array of alternating paths and contents that ends with NULL. */
 static inline enum err read_fake_file(void *ctx, const char *path, struct bytes *out,

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "broker/config/cordoned_dirs.h"
 #include "tests/unit/config/load_fixture.h"
 
 /* Applies a NULL-terminated list of assignments, then validates the configuration. */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "broker/config/print_config.h"
 #include "broker/config/sasl_config.h"
 #include "tests/unit/config/load_fixture.h"
 

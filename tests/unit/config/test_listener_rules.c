@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/config/broker_config.h"
-#include "broker/security/principal.h"
+#include "broker/security/ssl_principal_mapper.h"
 
 /* The expected results come from running SslPrincipalMapper of Apache Kafka 4.4.0. */
 static void mapping_rules_match_kafka(void **state)

@@ -1,5 +1,7 @@
+#include "console/actions/engine/partition_requests.h"
+#include "console/model/command.h"
 #include "tests/unit/console/action_fixture.h"
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -26,11 +26,6 @@ bool ends_in_background(struct action *a); /* Calls action_panel_update(). */
 /* Returns true if the action's confirmation dialog displays the text `what`. */
 bool panel_contains(struct action *a, const char *what);
 
-extern const struct action_ops action_balance_bytes, action_balance_leaders, action_drain,
-    action_elect, action_empty_dir, action_evacuate, action_move_dir, action_reassign,
-    action_restore, action_resume, action_set_leader, action_spread, action_throttle,
-    action_topic_replicas, action_unclean, action_undo;
-
 /* These parse `arguments`, which are separated by spaces. The second requires them to be valid. */
 enum err parse_arguments(struct action_spec *spec, const struct action_ops *ops,
                          const char *arguments, struct err_text *why);

@@ -10,7 +10,7 @@
 #include <time.h>
 #include <cmocka.h>
 
-#include "console/app/commands.h"
+#include "console/app/command_table.h"
 #include "console/term/screen.h"
 #include "console/model/text_format.h"
 #include "tests/console/driver/headless_screen.h"

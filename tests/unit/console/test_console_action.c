@@ -9,6 +9,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/term/key_bindings.h"
 #include "tests/unit/console/action_fixture.h"
 

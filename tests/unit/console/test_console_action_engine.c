@@ -7,7 +7,11 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/partition_requests.h"
+#include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

@@ -11,6 +11,8 @@
 #include "common/wire/messages.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/partition_requests.h"
+#include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
 

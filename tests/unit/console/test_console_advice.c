@@ -6,7 +6,8 @@
 #include <cmocka.h>
 
 #include "console/actions/journal/journal.h"
-#include "console/actions/journal/change_history.h"
+#include "console/actions/journal/journal_notices.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/model/advice.h"
 #include "console/model/causes.h"
 #include "tests/unit/console/action_fixture.h"

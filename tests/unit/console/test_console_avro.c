@@ -8,6 +8,8 @@
 
 #include "console/records/avro_schema.h"
 
+#include "console/records/avro_json.h"
+
 /* The texts of these tests have ' for ". */
 static const char *quoted(struct arena *arena, const char *text)
 {

@@ -7,7 +7,9 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
-#include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/broker_statistics.h"
+#include "console/cluster/responses/statistics.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/causes.h"
 #include "console/model/recording/codec.h"

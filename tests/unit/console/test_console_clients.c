@@ -11,7 +11,7 @@
 #include "console/cluster/responses/client_tracker.h"
 #include "console/model/broker_status.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 

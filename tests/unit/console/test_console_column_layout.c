@@ -7,6 +7,8 @@
 
 #include "console/term/table.h"
 
+#include "console/term/column_layout.h"
+
 static const struct column columns[] = {
     {"name", 8, 0, TEXT_LEFT, 0, .value = NULL},
     {"size", 4, 0, TEXT_RIGHT, 5, .value = NULL},

@@ -6,11 +6,12 @@
 #include <cmocka.h>
 
 #include "console/actions/engine/action.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/damage.h"
 #include "console/model/gaps.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };
 
@@ -198,8 +199,6 @@ static void test_redacted_recording(void **state)
     model_unref(redacted);
     model_unref(m);
 }
-
-extern const struct action_ops action_skip_damage;
 
 static void open_skip(struct action *a, const struct cluster *c, const char *offset)
 {

@@ -9,6 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

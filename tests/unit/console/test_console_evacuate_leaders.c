@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/app/commands.h"
+#include "console/actions/journal/journal.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/app/command_table.h"
 #include "console/actions/action_executor.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/action_fixture.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "common/secrets/secrets.h"
+#include "common/secrets/read_file.h"
 #include "console/model/registry.h"
 #include "console/ui/views/view.h"
 

@@ -6,7 +6,10 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/partition_requests.h"
 #include "tests/unit/console/group_fixture.h"
 
 static struct action action;

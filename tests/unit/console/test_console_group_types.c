@@ -8,10 +8,11 @@
 
 #include "console/cluster/responses/responses.h"
 #include "console/model/causes.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/outage_report.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 #include "console/model/topology.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -5,11 +5,15 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/engine/action_ops.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/intent.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/broker_advice.h"
 #include "console/model/causes.h"
+#include "console/model/healing.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

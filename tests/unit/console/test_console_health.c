@@ -8,8 +8,9 @@
 
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "console/model/causes.h"
-#include "console/model/model.h"
+#include "console/model/freshness.h"
 #include "console/model/outage.h"
+#include "console/model/throughput.h"
 #include "console/model/totals.h"
 
 static void test_model_order_and_search(void **state)

@@ -13,7 +13,8 @@
 #include <jansson.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/app/commands.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/app/command_table.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "console/actions/kinds/json_file.h"
-#include "console/actions/kinds/reset_offsets.h"
+#include "console/actions/kinds/offsets_csv.h"
 
 enum { CSV = -1 };
 

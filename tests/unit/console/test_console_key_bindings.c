@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/commands.h"
+#include "console/app/command_table.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -9,7 +9,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller.h"
-#include "console/migration/report.h"
+#include "console/migration/rules.h"
 
 /* Evaluates a NULL-terminated list of KEY=VALUE configs. */
 static enum migration_severity evaluate(int8_t type, int8_t source, const char *const *assignments)

@@ -6,7 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/ui/views/details.h"
+#include "console/ui/views/replicas.h"
+#include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 

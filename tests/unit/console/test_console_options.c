@@ -2,11 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "console/app/command_table.h"
 #include "console/app/commands.h"
-#include "console/model/text_format.h"
+#include "console/app/options.h"
+#include "console/model/units.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 #include <cmocka.h>
 
 static struct options options;

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "console/model/outage_report.h"
-#include "console/restart/restart_steps.h"
+#include "console/restart/restart_command.h"
 
 enum { NOW_MS = 1000000 };
 

@@ -10,7 +10,7 @@
 #include "console/model/clients.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
-#include "console/ui/views/details.h"
+#include "console/ui/views/short_names.h"
 
 enum { GROUPS = 8 };
 

@@ -13,6 +13,7 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/poller.h"
+#include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/field_value.h"
 #include "tests/unit/console/fake_cluster.h"
 

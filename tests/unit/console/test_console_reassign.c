@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/action_fixture.h"

@@ -7,6 +7,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/throttle_batches.h"
+#include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

@@ -9,9 +9,10 @@
 #include "common/base/mem.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal.h"
+#include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
 
 static struct cluster_state cluster;
 static struct action action;

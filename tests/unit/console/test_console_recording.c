@@ -14,6 +14,7 @@
 #include "common/base/buf.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
+#include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"

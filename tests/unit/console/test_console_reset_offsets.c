@@ -8,6 +8,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/partition_requests.h"
 #include "console/term/key_bindings.h"
 #include "tests/unit/console/group_fixture.h"
 

@@ -11,7 +11,8 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "console/actions/engine/journal_entry.h"
-#include "console/actions/kinds/reset_offsets.h"
+#include "console/actions/engine/partition_requests.h"
+#include "console/actions/kinds/offsets_csv.h"
 #include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/group_fixture.h"
 

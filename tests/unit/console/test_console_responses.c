@@ -8,6 +8,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/list_offsets_builder.h"
+#include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 
 static int32_t replicas[] = {1, 2, 9};

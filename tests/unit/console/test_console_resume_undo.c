@@ -7,7 +7,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/commands.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/app/command_table.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal.h"
 #include "console/ui/commands.h"
@@ -238,8 +239,6 @@ static void test_each_action_gets_own_entry(void **state)
     assert_string_equal(r->status, "");
     journal_entry_free(r);
 }
-
-extern const struct action_ops action_broker_config;
 
 /* A broker config inherited from the properties file must be saved as "not set". Otherwise undo
  * would create a dynamic override with that value. */

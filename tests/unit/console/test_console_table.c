@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "console/model/model.h"
+#include "console/term/column_layout.h"
 #include "console/term/table.h"
 #include "console/term/name_set.h"
 #include "tests/console/driver/headless_screen.h"

@@ -9,7 +9,11 @@
 
 #include "common/base/buf.h"
 #include "common/wire/kafka_error.h"
+#include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/statistics.h"
+#include "console/cluster/responses/tiering.h"
+#include "console/model/backup.h"
 #include "console/model/broker_status.h"
 #include "console/model/recording/codec.h"
 #include "console/ui/views/view.h"

@@ -7,11 +7,10 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action.h"
+#include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/transaction_scan.h"
 #include "console/model/recording/codec.h"
-#include "console/model/recording/file_format.h"
-
-extern const struct action_ops action_abort_transaction;
+#include "console/model/recording/redact.h"
 
 /* Producer 7 has a transaction with epoch 3 open in orders-0. */
 struct scenario {

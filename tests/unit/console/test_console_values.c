@@ -6,8 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
-#include "console/app/print_view_once.h"
+#include "console/app/listing_gaps.h"
 #include "console/model/clients.h"
 #include "console/model/recording/codec.h"
 #include "console/model/totals.h"

@@ -1,5 +1,6 @@
 /* Membership, leader choice and rebalances of classic groups. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/metadata/internal_topics.h"
 #include "common/base/mem.h"
 #include "tests/unit/coordinator/request_helpers.h"
 

@@ -8,6 +8,8 @@
 
 #include "tests/unit/log/fixture.h"
 
+#include "common/wire/record_iterator.h"
+
 /* A decoded record from the log or the reference model. */
 struct seen_record {
     int64_t offset;

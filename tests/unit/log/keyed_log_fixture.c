@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/crc32c.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 struct buf *build_batch(struct log_fixture *fx, const struct batch_spec *s)

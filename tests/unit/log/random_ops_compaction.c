@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/crc32c.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/log/random_ops_fixture.h"
 
 struct latest {

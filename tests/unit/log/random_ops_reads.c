@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/wire/record_iterator.h"
 #include "tests/sim/env/sim_internal.h"
 #include "tests/unit/log/random_ops_fixture.h"
 

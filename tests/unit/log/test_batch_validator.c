@@ -10,6 +10,8 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
+#include "common/wire/record_scan.h"
 
 enum { NOW_MS = 1000000, VALUE_BYTES_MAX = 20000000 };
 

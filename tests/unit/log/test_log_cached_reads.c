@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
-#include "broker/log/log.h"
+#include "broker/log/read/range_check.h"
 #include "tests/sim/env/sim_internal.h"
 #include "tests/unit/log/fixture.h"
 

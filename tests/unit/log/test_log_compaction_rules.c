@@ -9,6 +9,7 @@
 #include "broker/log/format/batch_rewrite.h"
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/log_internal.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* The last batch of a cleaning round is retained even if it becomes empty, so that followers can

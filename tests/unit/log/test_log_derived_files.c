@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "broker/log/files/derived_files.h"
+#include "broker/log/files/small_files.h"
 #include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
 #include "tests/unit/log/dir_save_restore.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/log.h"
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
 #include "tests/unit/log/fixture.h"

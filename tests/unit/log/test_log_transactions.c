@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/format/format.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
 

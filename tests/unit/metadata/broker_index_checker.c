@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "broker/metadata/image_slices.h"
+#include "broker/metadata/image.h"
 #include "tests/support/image_visitors.h"
 
 enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LOWEST_PSEUDO_ID = -4 };

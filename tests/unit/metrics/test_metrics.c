@@ -11,6 +11,8 @@
 
 #include "broker/os/metrics_endpoint.h"
 
+#include "broker/os/os.h"
+
 static struct bytes reference_page(void)
 {
     struct bytes page = {0};

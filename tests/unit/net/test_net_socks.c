@@ -1,4 +1,5 @@
 /* Tests of the SOCKS 5 layer, with and without TLS, against a minimal proxy on another thread. */
+#include "common/net/tls_socks_handshake.h"
 #include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
@@ -9,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/net/handshake_layer.h"
+#include "common/net/socks.h"
 #include "common/net/tls.h"
 
 struct proxy {

@@ -1,4 +1,5 @@
 /* Tests of the TLS layer against an OpenSSL echo server. */
+#include "common/net/tls_socks_handshake.h"
 #include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 

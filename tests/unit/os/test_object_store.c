@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "broker/config/remote_storage_config.h"
+#include "broker/env/directory_store.h"
 #include "broker/os/os.h"
 
 enum { MIB = 1 << 20, LARGE_BYTES = 11 * MIB + 17 }; /* Three parts of at most 5 MiB. */

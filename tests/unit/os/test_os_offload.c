@@ -13,6 +13,8 @@
 
 #include "broker/os/network_thread.h"
 
+#include "broker/os/os.h"
+
 enum { ALWAYS = 0, NEVER = 100, WAIT_MS = 60 * 1000 };
 
 static struct os *os;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "broker/env/scheduler.h"
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 
 static struct os *os;

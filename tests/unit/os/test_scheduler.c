@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "broker/env/client_job.h"
 #include "broker/env/scheduler.h"
 #include "tests/sim/env/sim.h"
 

@@ -1,5 +1,7 @@
 #include "tests/unit/quorum/fake_peers.h"
 
+#include "broker/log/log.h"
+
 static void on_send(void *ctx, const struct quorum_outbound_request *send)
 {
     struct fake_peers *fake = ctx;

@@ -1,6 +1,7 @@
 /* Tests how far and how fast peers can raise a node's epoch (broker/quorum/epoch_limit.c). */
 #include "tests/unit/quorum/fake_peers.h"
 
+#include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 
 enum { ALLOWANCE = 1000000, ALLOWANCE_AT_START = 10000000, RECOVERY_GAP = 100000 };

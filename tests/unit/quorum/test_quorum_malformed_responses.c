@@ -1,6 +1,8 @@
 /* Tests how a follower handles malformed or unsafe responses from its leader. */
 #include "tests/unit/quorum/fake_peers.h"
 
+#include "broker/log/log.h"
+
 static void diverging_epoch_without_offset_is_ignored(void **state)
 {
     (void)state;

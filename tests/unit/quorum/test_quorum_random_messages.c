@@ -1,4 +1,5 @@
 /* Sends random requests and responses to a voter and checks that it never crashes. */
+#include "broker/log/log.h"
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
 #include "tests/unit/quorum/fake_peers.h"

@@ -1,6 +1,7 @@
 /* Follower edge cases and races. The test acts as the leader. */
 #include "tests/unit/replica/fixture.h"
 
+#include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
 
 enum { LEADER = 2, RECORDS = 10 };

@@ -3,7 +3,7 @@
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
-#include "broker/replica/replica.h"
+#include "broker/replica/log_position.h"
 #include "broker/replica/statistics.h"
 #include "tests/unit/replica/fixture.h"
 

@@ -7,6 +7,8 @@
 
 #include <fnmatch.h>
 
+#include "broker/tier/format/backup_catalog.h"
+#include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/tier_format/memory_store.h"

@@ -7,6 +7,7 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/wire/hex.h"
 
 enum { LIMIT_BYTES = 1 << 20 };

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/record_iterator.h"
 #include "tests/unit/wire/hex.h"
 
 /* Byte offsets of the batch header fields. */

@@ -9,6 +9,7 @@
 #include <zstd.h>
 
 #include "common/base/mem.h"
+#include "common/wire/decompress.h"
 #include "tests/support/rng.h"
 #include "common/wire/compress.h"
 #include "tests/unit/wire/hex.h"

@@ -7,6 +7,8 @@
 
 #include "common/wire/offset_set.h"
 
+#include "common/wire/record_iterator.h"
+
 static void build(struct batch_builder *builder, struct bytes *out, struct batch *batch)
 {
     assert_int_equal(batch_build(builder, out, NULL), ERR_NONE);

@@ -1,8 +1,10 @@
-/* Serves the classic members of a consumer group. JoinGroup reports the member's partitions and
- * reconciles it, SyncGroup delivers the result, and Heartbeat tells it when to rejoin. The
- * generation is the member epoch. No member is made the leader, so none runs its own assignor. */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/consumer/classic_adapter.h"
+
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_join.h"
+#include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/consumer/embedded_protocol.h"
+#include "broker/coordinator/group/consumer/migration.h"
 
 static int16_t check_join(const struct modern_group *group,
                           const struct join_group_request *request, struct modern_member **member)

@@ -1,5 +1,7 @@
 /* The consumer group type: its table of functions, and the rules that it sets for committed
  * offsets. */
+#include "broker/coordinator/group/consumer/consumer_group.h"
+
 #include "broker/coordinator/group/consumer/migration.h"
 
 struct modern_group *consumer_group_find(struct group_shard *shard, struct wire_str id)

@@ -1,6 +1,4 @@
-/* Subscriptions and assignments of the classic protocol type "consumer". Each starts with an int16
- * version. Later versions only append fields, so an unknown one is read as the newest known one. */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/consumer/embedded_protocol.h"
 
 static int16_t read_version(const struct wire_message *schema, struct wire_in *in)
 {

@@ -3,6 +3,7 @@
  *
  * Every response waits until the state that it reflects is committed. Otherwise a new coordinator
  * could give the same partition to another member. */
+#include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/consumer/migration.h"
 
 enum { DISABLED_WARNING_INTERVAL_MS = 60000 };

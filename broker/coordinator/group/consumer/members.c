@@ -1,5 +1,5 @@
 /* The metadata of a consumer group's members. */
-#include "broker/coordinator/group/consumer/migration.h"
+#include "broker/coordinator/group/consumer/embedded_protocol.h"
 
 member_metadata consumer_metadata_for(const struct modern_member *member,
                                       struct coordinator_call *call)

@@ -3,6 +3,10 @@
 #include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/classic_leave.h"
+#include "broker/coordinator/group/classic_member.h"
+#include "broker/coordinator/group/classic_records.h"
+#include "broker/coordinator/group/consumer/embedded_protocol.h"
 
 struct converted_member {
     const char *id;

@@ -1,5 +1,7 @@
 #include "broker/coordinator/group/modern/assignment_plan.h"
 
+#include "broker/coordinator/group/modern/metadata_hash.h"
+
 static struct planned_member snapshot_member(const struct modern_member *member,
                                              struct arena *arena)
 {

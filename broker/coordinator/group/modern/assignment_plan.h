@@ -76,7 +76,3 @@ void assignment_plan_compute_partitions(struct assignment_plan *plan,
 /* Returns NULL unless the topic exists and the member with this index subscribes to it. */
 const struct subscribed_topic *subscriptions_find(const struct subscriptions *subscriptions,
                                                   int32_t member, const struct uuid *topic_id);
-
-/* Sorts `topics` by name, and returns their metadata hash. Any thread may call this. */
-int64_t metadata_hash_of(const struct image *image, const struct image_topic **topics,
-                         size_t count);

@@ -1,8 +1,8 @@
-/* The metadata hash (KIP-1101) equals Kafka's, so that a group does not rebalance when it moves
- * between the two kinds of coordinator. Numbers are little-endian. */
+#include "broker/coordinator/group/modern/metadata_hash.h"
+
 #include <xxhash.h>
 
-#include "broker/coordinator/group/modern/assignment_plan.h"
+#include "broker/coordinator/group/modern/modern_group.h"
 
 static void put_number(struct wire_out *out, uint64_t value, size_t size)
 {

@@ -10,6 +10,8 @@
  *
  * Source: KIP-848, KIP-1101. */
 #include "broker/coordinator/group/modern/assignment_plan.h"
+#include "broker/coordinator/group/modern/metadata_hash.h"
+#include "broker/env/client_job.h"
 
 /* The cost of a member and of a topic, where a partition or one member's subscription costs 1. */
 enum { MEMBER_COST = 10, TOPIC_COST = 10 };

@@ -1,6 +1,7 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). Both need an empty group, and
  * respond once the share coordinator has committed the change (state_change.c). */
 #include "broker/coordinator/group/share/share_group.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
 
 #define UNKNOWN_PARTITION_MESSAGE "the topic or partition does not exist"
 #define FAILURE_MESSAGE           "the share coordinator did not confirm the change; retry"

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "broker/env/audit.h"
 
 /* The lists of a ShareGroupStatePartitionMetadata record. */
 enum share_partition_status {

@@ -10,6 +10,7 @@
  *
  * Source: KIP-932; Kafka's ShareGroupStatePartitionMetadata. */
 #include "broker/coordinator/group/share/share_group.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/metadata/held_topics.h"
 

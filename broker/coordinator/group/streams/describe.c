@@ -1,5 +1,6 @@
 /* StreamsGroupDescribe (KIP-1071). */
 #include "broker/coordinator/group/streams/streams_group.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 typedef struct streams_group_describe_response_group described_group;
 typedef struct streams_group_describe_response_topic_info described_topic;

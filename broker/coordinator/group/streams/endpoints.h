@@ -1,7 +1,9 @@
 /* Gives the API layer a large streams group's encoded endpoints, which all responses share. */
 #pragma once
 
-#include "broker/coordinator/group/group.h"
+#include "common/wire/wire.h"
+
+struct groups;
 
 /* In a heartbeat's response: the member needs the encoded list. No group has this epoch, so a
  * member that receives it asks again in its next heartbeat. */

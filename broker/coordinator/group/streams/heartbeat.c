@@ -6,6 +6,7 @@
  * could give the same task to another member. */
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 typedef struct streams_group_heartbeat_request heartbeat_request;
 

@@ -2,8 +2,9 @@
  * takes the rights of the member whose heartbeat has found them missing. */
 #pragma once
 
-#include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/streams/topology.h"
+
+struct groups;
 
 struct missing_internal_topic {
     const internal_topic_spec *spec; /* Valid until the caller returns to the event loop. */

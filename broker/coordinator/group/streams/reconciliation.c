@@ -6,6 +6,7 @@
  * once no other member is in the way. A task whose role changes stays with the member throughout,
  * so that its state stores remain open. Source: Kafka 4.4.0's streams.CurrentAssignmentBuilder. */
 #include "broker/coordinator/group/streams/streams_group.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 /* The index of held tasks has an entry for each active task, and one for each process and task. */
 struct process_task {

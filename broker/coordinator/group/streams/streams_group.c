@@ -3,7 +3,9 @@
 #include "broker/coordinator/group/streams/streams_group.h"
 
 #include "broker/coordinator/group/modern/assignment_plan.h"
+#include "broker/coordinator/group/modern/metadata_hash.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 #define STANDBY_SETTING   "num.standby.replicas"
 #define RACK_TAGS_SETTING "rack.aware.assignment.tags"

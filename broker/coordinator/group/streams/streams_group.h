@@ -8,7 +8,6 @@
 #pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
-#include "broker/coordinator/group/streams/tasks.h"
 
 typedef struct streams_group_member_metadata_value streams_metadata;
 

@@ -2,6 +2,7 @@
 #include "broker/coordinator/group/modern/assignment_plan.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/task_assignor.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 struct planned_subtopology {
     struct uuid key;

@@ -1,6 +1,7 @@
 /* The changelog offsets that members report for their tasks. The assignor prefers the member that
  * has restored the most of a task's state, and StreamsGroupDescribe shows the offsets. */
 #include "broker/coordinator/group/streams/streams_group.h"
+#include "broker/coordinator/group/streams/tasks.h"
 
 DEFINE_ORDER(compare_tasks, struct task_offset,
              memcmp(&a->task.topic_id, &b->task.topic_id, sizeof(struct uuid)),

@@ -2,7 +2,8 @@
 #pragma once
 
 #include "broker/log/cleaner/removal.h"
-#include "common/wire/batch.h"
+
+struct env_fs;
 
 #define REMOVAL_FILE ".barnabas-compaction"
 
@@ -69,37 +70,3 @@ bool removal_is_saved(const struct log *log);
 void removal_on_truncate(struct log *log, int64_t offset);
 /* Returns the held batches that consumers must not see now. */
 struct expired_set removal_hidden_set(const struct log *log);
-
-/* Hides from consumers what a log keeps only for replicas, and Kafka's log would not contain:
- * - placeholders, which are batches without records or a producer ID. They mark the start of a
- *   leader epoch, or offsets that an operator has skipped;
- * - held tombstones and transaction markers (removal.h).
- *
- * A view is a value that the event loop gives to a read job. */
-
-/* A zeroed view hides nothing. */
-struct consumer_view {
-    bool enabled;
-    struct expired_set hidden;
-    int64_t copy_max_bytes; /* the limit for a range that has to be filtered */
-    bool needs_filter;      /* The range has a batch that may be hidden. */
-};
-
-static inline bool batch_is_placeholder(const struct batch *batch)
-{
-    return batch->records_count == 0 && batch->producer_id < 0;
-}
-
-/* `copy_max_bytes` is that of struct log_read. Event-loop thread only. */
-struct consumer_view consumer_view_of(const struct log *log, uint32_t copy_max_bytes);
-bool consumer_view_hides(const struct consumer_view *view, const struct batch *batch,
-                         const struct record *record);
-/* Returns false if the range, which has `range_bytes` so far, must end before `batch`. A long range
- * of ordinary batches ends before one that may be hidden, so that it can be sent from the file. */
-bool consumer_view_extend(struct consumer_view *view, const struct batch *batch,
-                          int64_t range_bytes, bool min_one_batch);
-/* Replaces *batches, a checked copy of the range, with what consumers may see, or with NULL if that
- * is nothing. If nothing is visible and the range reaches `limit_offset`, the header of its last
- * batch remains, because a consumer could not otherwise advance to that offset. */
-void consumer_view_filter(const struct consumer_view *view, struct buf **batches,
-                          int64_t limit_offset);

@@ -1,41 +1,9 @@
-/* Updates and frees images in slices, so that a large change does not hold the event
- * loop. A slice is measured in items, which take a few microseconds each: a small record, an
- * element of a request or a partition. Its size is the setting metadata.slice.max.items. */
+/* An index from each broker to the partitions that have it as leader, in the ISR or in the ELR. */
 #pragma once
 
-#include "broker/metadata/image.h"
-#include "common/wire/wire.h"
-
-/* Returns the number of items that an object of this size counts as. */
-static inline int64_t image_slice_items(size_t size_bytes)
-{
-    return 1 + (int64_t)(size_bytes / 256);
-}
-
-/* A position in a sequence of batches. The caller sets `in`, keeps its bytes alive, and zeroes the
- * other fields. */
-struct image_batch_reader {
-    struct wire_in in; /* The batches after the current one. */
-    bool has_batch;
-    int32_t next_record;
-    struct image_batch {
-        int64_t base_offset;
-        int32_t epoch;
-        int16_t attributes;
-        int32_t last_delta;
-        int64_t base_timestamp_ms;
-        int64_t max_timestamp_ms;
-        int32_t count;
-        struct wire_in records;
-    } batch;
-};
-
-/* Like image_apply_batches(), but stops once it has used up *items_left. The image is of no use to
- * others until the reader is at the end. */
-enum err image_apply_slice(struct image *image, struct image_delta *delta,
-                           struct image_batch_reader *reader, int64_t *items_left,
-                           struct err_text *text);
-bool image_batch_reader_at_end(const struct image_batch_reader *reader);
+#include "broker/metadata/copy_on_write_map.h"
+#include "common/base/prelude.h"
+#include "common/base/uuid.h"
 
 enum image_partition_set {
     IMAGE_IN_ISR,
@@ -78,7 +46,3 @@ typedef bool image_partition_fn(void *ctx, const struct image_topic *topic,
 bool image_scan_partitions(const struct image *image, enum image_partition_set set,
                            int32_t broker_id, struct image_cursor *cursor, image_partition_fn *each,
                            void *ctx);
-
-/* Frees the image, which may be NULL, in slices. Returns true once it is freed. Until then, it may
- * only be passed to this function or to image_free(). */
-bool image_free_slice(struct image *image, int64_t *items_left);

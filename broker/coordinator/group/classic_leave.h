@@ -1,0 +1,14 @@
+/* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct classic_group;
+struct coordinator_call;
+struct groups;
+struct member;
+
+void group_leave(struct groups *service, struct coordinator_call *call);
+
+/* Removes the member and rebalances the group. */
+void group_remove_member(struct classic_group *group, struct member *member, const char *reason);

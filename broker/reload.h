@@ -1,0 +1,15 @@
+/* Reads the configuration again while the node runs (SIGHUP). */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct broker_settings;
+struct logger;
+struct options;
+struct os;
+
+/* Applies the logger.* settings to `running` and to the logger, and logs the name of every other
+ * setting that differs from `running`. An invalid configuration changes nothing. Blocks while it
+ * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
+const char *reload_configuration(struct os *os, const struct options *options,
+                                 struct broker_settings *running, struct logger *logger);

@@ -1,0 +1,72 @@
+/* The leader's handling of follower fetches, and its view of each follower's progress. */
+#pragma once
+
+#include "broker/log/log.h"
+#include "common/base/prelude.h"
+
+struct replica;
+
+/* The placeholder broker epoch of a follower that has not fetched yet. It differs from -1, which
+ * means that the follower's Fetch request carried no broker epoch. */
+enum { EPOCH_UNSEEN = -2 };
+
+/* Why a follower does not count as caught up, before replica.lag.time.max.ms has passed. */
+enum follower_fault {
+    FOLLOWER_NO_FAULT,
+    FOLLOWER_DISK_FULL,  /* See full_follower_detection.c. */
+    FOLLOWER_UNREACHABLE /* See peer_contact.c. */
+};
+
+/* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
+struct follower {
+    int32_t id;
+    int64_t end;             /* The follower's last fetch offset, or -1 if unknown. */
+    int64_t log_start;       /* The follower's log start offset, or -1 if unknown. */
+    int64_t clean_offset;    /* As last reported (compaction.c), or 0. */
+    bool needs_copy;         /* As last reported (compaction.c). */
+    bool is_damaged;         /* As last reported. */
+    bool is_below_removed;   /* The last fetch offset was below the leader's removed offset. */
+    int64_t served_offset;   /* The last fetch offset at which it was sent records, or -1. */
+    int64_t next_removal_ms; /* The earliest time of the next removal for a copy. */
+    int64_t last_fetch_ms;
+    int64_t last_fetch_leader_end;
+    int64_t last_caught_up_ms;
+    /* For statistics: the later of last_caught_up_ms and the time at which the log grew beyond
+     * `end`. -1 while the follower is at the log end offset. */
+    int64_t behind_since_ms;
+    int64_t broker_epoch;
+    enum follower_fault fault;
+    int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
+    /* The time of the latest request in the follower's fetch session. It keeps the follower in the
+     * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
+     * log end offset. */
+    struct session_clock *clock;
+};
+
+struct followers {
+    struct follower *items;
+    int32_t count;
+};
+
+/* Rebuilds the leader's per-follower state to match the partition's replica list. Pass
+ * keep_progress=false in a new leader epoch: follower offsets are then unknown, and ISR members
+ * count as caught up. */
+void followers_rebuild(struct replica *replica, bool keep_progress);
+void followers_free(struct followers *followers);
+/* Returns the leader's state for follower `id`, or NULL if `id` is this broker or is not a
+ * replica. */
+struct follower *followers_find(const struct replica *replica, int32_t id);
+/* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
+ * followers that are about to join it. */
+int64_t followers_min_end(const struct replica *replica);
+/* Returns true if the follower has not caught up for replica.lag.time.max.ms. */
+bool follower_lags(const struct replica *replica, const struct follower *follower);
+/* Returns true if the follower neither lags nor has a fault. */
+bool follower_caught_up(const struct replica *replica, const struct follower *follower);
+/* Keeps the high watermark from waiting for a follower outside the ISR until it has caught up. */
+void follower_forget_progress(struct follower *follower);
+/* Returns the time of the follower's last fetch, including incremental fetches of its session. */
+int64_t follower_last_fetch_ms(const struct follower *follower);
+/* Called when the leader's log grows. While a partition is idle, any request in a follower's fetch
+ * session counts as being caught up. This ends that rule for the followers that are now behind. */
+void followers_on_log_growth(struct replica *replica);

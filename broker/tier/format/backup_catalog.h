@@ -1,0 +1,26 @@
+/* Lists what a key prefix can restore, one page at a time. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct backup_cluster;
+struct backup_location;
+struct backup_problems;
+struct describe_backup_request;
+struct describe_backup_response;
+struct describe_backup_response_topic;
+struct object_call;
+struct remote_call;
+
+/* Describes location->topic_id from `cluster` (which may be NULL) and from the description of its
+ * last described partition, whichever is newer. Returns ERR_NOT_FOUND if neither has the topic. */
+enum err backup_read_topic(const struct object_call *call, const struct backup_location *location,
+                           const struct backup_cluster *cluster,
+                           struct describe_backup_response_topic *topic,
+                           struct backup_problems *problems, struct arena *arena,
+                           struct err_text *text);
+
+/* Answers a DescribeBackup request, and sets all of *response. A page takes about 200 requests or
+ * 4 MiB, but has at least one entry. */
+void backup_describe(const struct remote_call *call, const struct describe_backup_request *request,
+                     struct describe_backup_response *response, struct arena *arena);

@@ -1,0 +1,14 @@
+/* Converts Avro's binary encoding to JSON. Source: the Apache Avro 1.12 specification. */
+#pragma once
+
+#include "common/base/prelude.h"
+#include "common/wire/wire.h"
+
+struct avro_schema;
+
+/* Replaces the contents of `out` with the JSON form of one datum. A union appears as its value,
+ * bytes as a string such as "0x1f00", and a logical type as avro_logical.h describes. Returns
+ * ERR_TOO_LARGE at a limit, and another error unless `data` is exactly one datum of `schema`.
+ * `error` then names the cause and the field. */
+enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes data,
+                          struct bytes *out, struct err_text *error);

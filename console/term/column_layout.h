@@ -1,0 +1,20 @@
+/* Decides which table columns fit on the screen and how wide they are. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct held_width;
+struct table;
+
+enum {
+    LAYOUT_GAP_CELLS = 2,
+    LAYOUT_LEGIBLE_CELLS = 20, /* Shorter names are shortened only as a last resort. */
+    LAYOUT_HOLD_MS = 10000
+};
+
+/* Chooses each column's display width (t->widths) from the width of its content (t->content), so
+ * that the table fits a terminal that is `columns` characters wide. */
+void layout_columns(struct table *t, int columns);
+/* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
+ * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
+void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);

@@ -1,0 +1,22 @@
+/* What the views of one group share. */
+#pragma once
+
+#include "common/base/prelude.h"
+#include "console/model/model.h"
+
+struct cell;
+struct column;
+struct view;
+struct view_head;
+
+enum { GROUP_DETAIL_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
+
+/* Returns the group that is open in `v` or selected in the list of groups, or NULL. */
+const struct model_group *group_detail_selected(const struct view *v);
+/* A `head` operation: the group's state, and its most serious problem. */
+void group_detail_head(const struct view *v, struct view_head *h);
+/* Shows the member's client id, and whether a rebalance waits for it. */
+void group_detail_client(struct cell *c, const struct model_group *g,
+                         const struct model_member *member);
+/* Gives the view the columns for its group's type. Call it from load(). */
+void group_detail_set_columns(struct view *v, const struct column *of_type, int count);

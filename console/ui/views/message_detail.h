@@ -1,0 +1,25 @@
+/* Lays out one record as lines of text, for the record views and the detail pane. */
+#pragma once
+
+#include "common/base/prelude.h"
+#include "console/model/text_format.h"
+#include "console/records/format.h"
+#include "console/term/theme.h"
+
+enum { MESSAGE_LINE_CELLS = 78 };
+
+struct message_lines {
+    size_t limit; /* The caller sets the maximum number of lines. */
+    size_t count;
+    size_t capacity;
+    struct message_line {
+        char text[MESSAGE_LINE_CELLS * 4 + 1];
+        enum style style;
+    } * items; /* The caller releases this with mem_free(). */
+};
+
+/* Appends the projection, key, headers and value. The lines say so if anything is left out. */
+void message_lines_add(struct message_lines *lines, const struct message *m,
+                       enum record_format format);
+/* Appends the offset, time, compression and transaction status. */
+void message_describe(const struct message *m, char out[TEXT_MAX]);
