@@ -119,7 +119,9 @@ void api_alter_replica_log_dirs(struct request *request)
     const struct alter_replica_log_dirs_request *body = request->body;
     struct alter_replica_log_dirs_response *response = api_response(request);
     int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    denied = denied != KAFKA_NONE ? denied : api_admit_change(request);
+    if (denied == KAFKA_NONE) {
+        denied = api_admit_change(request);
+    }
     struct dir_changes changes = {.request = request, .requester = api_requester(request)};
     FOR_EACH_ITEM(target, body->dirs) {
         struct log_dir *dir = find_dir(request->api, target->path);

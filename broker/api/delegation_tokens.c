@@ -52,7 +52,9 @@ void api_change_delegation_token(struct request *request)
     } else if (request->header.api_key == WIRE_CREATE_DELEGATION_TOKEN) {
         error = check_creation(request);
     }
-    ERR_CHAIN(error, api_admit_change(request));
+    if (error == KAFKA_NONE) {
+        error = api_admit_change(request);
+    }
     if (error != KAFKA_NONE) {
         request_respond(request, api_rejection(request, error, ""));
     } else {

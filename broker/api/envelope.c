@@ -40,8 +40,8 @@ static int16_t open_envelope(struct request *request, struct err_text *why)
     memory_account_unref(context->account);
     context->account = memory_account_of(request->api->env, principal->text, context->peer.host);
     struct wire_in in = wire_in_of(outer->request_data.data, (size_t)outer->request_data.size);
-    int16_t error = request_decode_header(request, &in, why);
-    return error != KAFKA_NONE ? error : request_decode_body(request, &in, why);
+    RETURN_IF_ERROR(request_decode_header(request, &in, why));
+    return request_decode_body(request, &in, why);
 }
 
 void api_envelope(struct request *request)

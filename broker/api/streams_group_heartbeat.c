@@ -196,7 +196,9 @@ void api_streams_group_heartbeat(struct request *request)
     struct coordinator_call *call = api_coordinator_call(request);
     struct streams_group_heartbeat_response *response = call->response;
     response->error_code = check_topics(request, check_name);
-    ERR_CHAIN(response->error_code, check_topics(request, check_rights));
+    if (response->error_code == KAFKA_NONE) {
+        response->error_code = check_topics(request, check_rights);
+    }
     if (response->error_code != KAFKA_NONE) {
         request_respond(request, response);
         return;

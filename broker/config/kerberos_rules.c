@@ -143,7 +143,8 @@ static enum err apply_rule(const struct rule *rule, const struct name_parts *nam
         err_set(text, "the result '%.100s' must contain neither '/' nor '@'", out);
         error = ERR_INVALID;
     }
-    return error == ERR_NONE ? java_regex_change_case(rule->letter_case, out, text) : error;
+    RETURN_IF_ERROR(error);
+    return java_regex_change_case(rule->letter_case, out, text);
 }
 
 /* Splits NAME[/HOST]@REALM in place. */
@@ -171,7 +172,9 @@ char *kerberos_rules_apply(struct setting_list rules, const char *default_realm,
     for (size_t i = 0; error == ERR_NOT_FOUND && i < rules.count; i++) {
         struct rule rule;
         error = parse_rule(rules.items[i], &rule, text);
-        error = error != ERR_NONE ? error : apply_rule(&rule, &name, default_realm, user, text);
+        if (error == ERR_NONE) {
+            error = apply_rule(&rule, &name, default_realm, user, text);
+        }
         rule_free(&rule);
     }
     if (error == ERR_NOT_FOUND) {

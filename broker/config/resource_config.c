@@ -30,8 +30,8 @@ static enum err check_topic(const struct broker_settings *bs, config_override_of
                             void *ctx, struct err_text *text)
 {
     struct topic_settings resolved = topic_settings_resolve(bs, override_of, ctx);
-    enum err error = topic_settings_check(&resolved, text);
-    return error != ERR_NONE ? error : tiered_topic_config_check(bs, &resolved, text);
+    RETURN_IF_ERROR(topic_settings_check(&resolved, text));
+    return tiered_topic_config_check(bs, &resolved, text);
 }
 
 const struct resource_config *resource_config_of(int type)

@@ -260,9 +260,9 @@ static enum err check_listeners(struct broker_settings *bs, const char *map, str
         err_set(text, "no listener is given (expected NAME://HOST:PORT)");
         return at(bs, "listeners", text);
     }
-    error = check_listener_roles(bs, text);
-    error = error != ERR_NONE ? error : check_ports(bs, text);
-    return error != ERR_NONE ? error : check_controller_protocol(bs, map, text);
+    RETURN_IF_ERROR(check_listener_roles(bs, text));
+    RETURN_IF_ERROR(check_ports(bs, text));
+    return check_controller_protocol(bs, map, text);
 }
 
 static void add_endpoint(struct endpoint_list *list, const struct endpoint *e)
@@ -617,7 +617,8 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
     }
     config_report_defer(report, first);
     if (report->totals[CONFIG_ERROR] > 0) {
-        return error != ERR_NONE ? error : ERR_INVALID;
+        RETURN_IF_ERROR(error);
+        return ERR_INVALID;
     }
     broker_settings_refresh(bs);
     error = tiered_topic_config_check_defaults(bs, &text);

@@ -91,10 +91,8 @@ enum err tiered_topic_config_check(const struct broker_settings *bs,
                       "do not set remote.storage.enable");
         return ERR_INVALID;
     }
-    enum err error = check_limits(size_limits(topic), topic->remote_log_copy_disable, text);
-    return error != ERR_NONE
-               ? error
-               : check_limits(time_limits(topic), topic->remote_log_copy_disable, text);
+    RETURN_IF_ERROR(check_limits(size_limits(topic), topic->remote_log_copy_disable, text));
+    return check_limits(time_limits(topic), topic->remote_log_copy_disable, text);
 }
 
 enum err tiered_topic_config_check_change(const struct topic_settings *before,
@@ -122,6 +120,6 @@ enum err tiered_topic_config_check_defaults(const struct broker_settings *bs, st
         return ERR_NONE;
     }
     struct topic_settings defaults = topic_settings_resolve(bs, NULL, NULL);
-    enum err error = check_retention(size_limits(&defaults), "log.", text);
-    return error != ERR_NONE ? error : check_retention(time_limits(&defaults), "log.", text);
+    RETURN_IF_ERROR(check_retention(size_limits(&defaults), "log.", text));
+    return check_retention(time_limits(&defaults), "log.", text);
 }

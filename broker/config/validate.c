@@ -215,8 +215,8 @@ enum err topic_setting_check(const struct broker_settings *bs, const char *name,
 enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
                              struct err_text *text)
 {
-    enum err error = check_in_table(bs->group_table, "group", name, value, text);
-    return error != ERR_NONE ? error : group_limits_check(bs, name, value, text);
+    RETURN_IF_ERROR(check_in_table(bs->group_table, "group", name, value, text));
+    return group_limits_check(bs, name, value, text);
 }
 
 enum err subscription_setting_check(const struct broker_settings *bs, const char *name,
@@ -290,7 +290,9 @@ enum err broker_settings_check_values(const struct broker_settings *bs,
         enum err error = check_value(info.def, info.name, info.text, false, &text);
         if (error != ERR_NONE) {
             config_report_add(report, CONFIG_ERROR, "%s: %s", info.origin, text.text);
-            first = first != ERR_NONE ? first : error;
+            if (first == ERR_NONE) {
+                first = error;
+            }
         }
     }
     return first;

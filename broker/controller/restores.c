@@ -129,9 +129,11 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
         wanted.configs.items[wanted.configs.count++].value = config->value;
     }
     int16_t error = check_new_restore(update, name, row->partition_count);
-    ERR_CHAIN(error,
-              create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
-                                update->records, &row->topic_id, &update->text));
+    if (error == KAFKA_NONE) {
+        error =
+            create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
+                              update->records, &row->topic_id, &update->text);
+    }
     if (error != KAFKA_NONE || request->validate_only) {
         record_list_truncate(update->records, 0);
         return error;

@@ -63,8 +63,8 @@ static enum err explain_error(const struct object_call *call, enum err e, struct
     if (e == ERR_NOT_FOUND) {
         err_set(text, "the file does not exist; check that every broker has the same volume "
                       "mounted there, and that nothing else deletes its files");
-        enum err root_error = check_root(call, text);
-        return root_error != ERR_NONE ? root_error : e;
+        RETURN_IF_ERROR(check_root(call, text));
+        return e;
     }
     if (e != ERR_NONE && text != NULL) {
         struct err_text original = *text;
@@ -89,14 +89,20 @@ static enum err create_parents(const struct object_call *call, char *path, struc
     return e == ERR_EXISTS ? ERR_NONE : e;
 }
 
+static enum err create_with_parents(const struct object_call *call, char *path,
+                                    struct env_file **file, struct err_text *text)
+{
+    RETURN_IF_ERROR(create_parents(call, path, text));
+    return env_fs_open(call->fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, file,
+                       text);
+}
+
 static enum err create_file(const struct object_call *call, char *path, struct env_file **file,
                             struct err_text *text)
 {
     enum err e = ERR_NOT_FOUND;
     for (int i = 0; i < CREATE_ATTEMPTS && e == ERR_NOT_FOUND; i++) {
-        e = create_parents(call, path, text);
-        ERR_CHAIN(e, env_fs_open(call->fs, path,
-                                 ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, file, text));
+        e = create_with_parents(call, path, file, text);
     }
     return explain_error(call, e, text);
 }
@@ -123,17 +129,20 @@ static enum err write_content(const struct object_call *call, struct env_file *f
         struct env_iov piece = {buffer, (size_t)(is_last ? source->size - at : capacity)};
         e = object_call_is_cancelled(call) ? ERR_CANCELLED
                                            : source->read(source->ctx, buffer, piece.size, text);
-        ERR_CHAIN(e, write_piece(call, file, piece, at, is_last, text));
+        if (e == ERR_NONE) {
+            e = write_piece(call, file, piece, at, is_last, text);
+        }
     }
     mem_free(buffer);
     int64_t size = 0;
-    ERR_CHAIN(e, explain_error(call, env_fs_size(call->fs, file, &size, text), text));
-    if (e == ERR_NONE && size != source->size) {
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(explain_error(call, env_fs_size(call->fs, file, &size, text), text));
+    if (size != source->size) {
         err_set(text, "the file has %lld bytes after %lld were written; check the volume",
                 (long long)size, (long long)source->size);
-        e = ERR_CORRUPT;
+        return ERR_CORRUPT;
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Syncs directories that this put did not create too, because their creator may have crashed. */
@@ -180,7 +189,9 @@ static enum err put_object(const struct object_call *call, const char *key,
         e = write_content(call, file, source, text);
         env_file_unref(file);
     }
-    ERR_CHAIN(e, publish_file(call, upload_path, key, text));
+    if (e == ERR_NONE) {
+        e = publish_file(call, upload_path, key, text);
+    }
     if (e != ERR_NONE) { /* If this fails too, object_store_abort_uploads() remains. */
         (void)delete_file(call, key, UPLOAD_SUFFIX, NULL);
     }
@@ -191,8 +202,8 @@ static enum err open_object(const struct object_call *call, const char *key, str
                             int64_t *size, struct err_text *text)
 {
     AUTO_FREE char *path = make_path(call, key, "");
-    enum err e = env_fs_open(call->fs, path, ENV_OPEN_DIRECT, file, text);
-    return e == ERR_NONE ? env_fs_size(call->fs, *file, size, text) : e;
+    RETURN_IF_ERROR(env_fs_open(call->fs, path, ENV_OPEN_DIRECT, file, text));
+    return env_fs_size(call->fs, *file, size, text);
 }
 
 static enum err get_range(const struct object_call *call, const char *key, int64_t at, size_t size,
@@ -257,8 +268,9 @@ static void add_file(void *ctx, const char *name, bool is_dir)
     struct object_stat stat = {0};
     enum err e = object_call_is_cancelled(walk->call) ? ERR_CANCELLED : ERR_NONE;
     e = e == ERR_NONE && !is_dir ? stat_object(walk->call, key, &stat, walk->text) : e;
-    ERR_CHAIN(e,
-              object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text));
+    if (e == ERR_NONE) {
+        e = object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text);
+    }
     walk->error = e == ERR_NOT_FOUND ? ERR_NONE : e; /* The file was deleted meanwhile. */
 }
 

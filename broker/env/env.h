@@ -240,14 +240,20 @@ enum err env_fs_touch(struct env_fs *fs, const char *path, int flags, struct err
 /* Returns a number that is equal for the paths of one file system, or 0 if it is unknown. */
 uint64_t env_fs_volume_id(struct env_fs *fs, const char *path);
 
-/* Runs the next step of a sequence and stores its result in `error`, unless an earlier step has
- * failed. Unlike RETURN_IF_ERROR, it lets the function go on to clean up. */
-#define ERR_CHAIN(error, step) ((error) = (error) == 0 ? (step) : (error))
-
 /* Open files are reference-counted, so that a pending sendfile survives the deletion, replacement
  * or cache eviction of its segment. Releasing the last reference closes the file. Thread-safe. */
 struct env_file *env_file_ref(struct env_file *file);
 void env_file_unref(struct env_file *file); /* NULL is allowed */
+
+static inline void env_file_unref_variable(struct env_file **file)
+{
+    env_file_unref(*file);
+}
+
+/* Declares a reference, at first NULL, that is released at the end of the enclosing block. */
+#define LOCAL_FILE(name)                                                                           \
+    __attribute__((cleanup(env_file_unref_variable))) struct env_file *name = NULL
+
 /* Returns true if the file has more than one reference. Other threads can change that at any
  * time. */
 bool env_file_shared(const struct env_file *file);

@@ -184,6 +184,17 @@ static enum err sync_parent(struct env_fs *fs, const char *path, struct err_text
     return env_fs_sync_dir(fs, dir, text);
 }
 
+static enum err write_and_rename(struct env_fs *fs, const char *path, const void *data, size_t size,
+                                 const char *tmp, struct env_file **file, struct err_text *text)
+{
+    RETURN_IF_ERROR(
+        env_fs_open(fs, tmp, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, file, text));
+    struct env_iov iov = {.data = data, .size = size};
+    RETURN_IF_ERROR(env_fs_write(fs, *file, &iov, 1, 0, text));
+    RETURN_IF_ERROR(env_fs_sync_data(fs, *file, text));
+    return env_fs_rename(fs, tmp, path, text);
+}
+
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text)
 {
@@ -191,19 +202,12 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     AUTO_FREE char *tmp = mem_alloc(length);
     snprintf(tmp, length, "%s.tmp", path);
     struct env_file *file = NULL;
-    enum err e =
-        env_fs_open(fs, tmp, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &file, text);
-    if (e == ERR_NONE) {
-        struct env_iov iov = {.data = data, .size = size};
-        e = env_fs_write(fs, file, &iov, 1, 0, text);
-        ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
-    }
-    ERR_CHAIN(e, env_fs_rename(fs, tmp, path, text));
+    enum err e = write_and_rename(fs, path, data, size, tmp, &file, text);
     /* The disk is full, so free the space that the partly written temporary file uses. */
     if (e == ERR_NO_SPACE && file != NULL) {
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     env_file_unref(file);
-    ERR_CHAIN(e, sync_parent(fs, path, text));
-    return e;
+    RETURN_IF_ERROR(e);
+    return sync_parent(fs, path, text);
 }

@@ -134,7 +134,9 @@ enum err object_store_put(const struct object_call *call, const char *key,
     ASSERT(source->size >= 0);
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->put(call, key, source, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->put(call, key, source, text);
+    }
     return end_call(call, e, "write", key, text);
 }
 
@@ -169,7 +171,9 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
     size_t before = out->size;
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->get(call, key, at, size, out, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->get(call, key, at, size, out, text);
+    }
     if (e != ERR_NONE) {
         out->size = before;
     }
@@ -182,7 +186,9 @@ enum err object_store_stat(const struct object_call *call, const char *key,
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->stat(call, key, stat, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->stat(call, key, stat, text);
+    }
     return end_call(call, e, "get the size of", key, text);
 }
 
@@ -190,7 +196,9 @@ enum err object_store_delete(const struct object_call *call, const char *key, st
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->remove(call, key, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->remove(call, key, text);
+    }
     return end_call(call, e, "delete", key, text);
 }
 
@@ -199,7 +207,9 @@ enum err object_store_abort_uploads(const struct object_call *call, const char *
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->abort_uploads(call, key, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->abort_uploads(call, key, text);
+    }
     return end_call(call, e, "abort the unfinished uploads of", key, text);
 }
 
@@ -274,14 +284,14 @@ static enum err check_round_trip(const struct object_call *call, const char *key
     static const char CONTENT[] = "barnabasd writes and deletes this object when it starts.\n";
     const size_t size = sizeof CONTENT - 1;
     LOCAL_BYTES(copy);
-    enum err e = object_store_put_bytes(call, key, CONTENT, size, text);
-    ERR_CHAIN(e, object_store_get(call, key, 1, size, &copy, text));
-    if (e == ERR_NONE && (copy.size != size - 1 || memcmp(copy.data, CONTENT + 1, size - 1) != 0)) {
+    RETURN_IF_ERROR(object_store_put_bytes(call, key, CONTENT, size, text));
+    RETURN_IF_ERROR(object_store_get(call, key, 1, size, &copy, text));
+    if (copy.size != size - 1 || memcmp(copy.data, CONTENT + 1, size - 1) != 0) {
         err_set(text, "the store returned other bytes than were written; check the store and any "
                       "proxy in front of it");
-        e = end_call(call, ERR_CORRUPT, "read", key, text);
+        return end_call(call, ERR_CORRUPT, "read", key, text);
     }
-    return e;
+    return ERR_NONE;
 }
 
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
@@ -289,11 +299,14 @@ enum err object_store_check(const struct object_call *call, const char *key, str
     struct short_key short_key;
     /* This reveals a wrong bucket. A put would not, because SeaweedFS then creates the bucket. */
     enum err e = begin_call(call, &key, &short_key, text);
-    ERR_CHAIN(e, call->store->ops->abort_uploads(call, key, text));
+    if (e == ERR_NONE) {
+        e = call->store->ops->abort_uploads(call, key, text);
+    }
     if (e != ERR_NONE) {
         return end_call(call, e, "write the test object", key, text);
     }
     e = check_round_trip(call, key, text);
     enum err deleted = object_store_delete(call, key, e == ERR_NONE ? text : NULL);
-    return e != ERR_NONE ? e : deleted;
+    RETURN_IF_ERROR(e);
+    return deleted;
 }

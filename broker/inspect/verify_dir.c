@@ -15,7 +15,9 @@ static bool lock_directory(struct verify *v, struct env_file **lock)
     struct err_text text = {""};
     AUTO_FREE char *path = verify_path(v, file);
     enum err e = env_fs_open(v->fs, path, ENV_OPEN_READ, lock, &text);
-    ERR_CHAIN(e, env_fs_lock(v->fs, *lock, &text));
+    if (e == ERR_NONE) {
+        e = env_fs_lock(v->fs, *lock, &text);
+    }
     if (e == ERR_IN_USE) {
         verify_report(v, INSPECT_FAILED, (struct verify_file){0},
                       "stop the node first. A running node checks its own files in the background.",

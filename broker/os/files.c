@@ -417,12 +417,18 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_re
         e = n >= 0 || errno == EINTR ? ERR_NONE : errno_error(text, "restore", f->path);
     }
     os_page_load_end(loads);
-    ERR_CHAIN(e, env_fs_sync_data(fs, copy, text));
-    ERR_CHAIN(e, fs_rename(fs, path, f->path, text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_data(fs, copy, text);
+    }
+    if (e == ERR_NONE) {
+        e = fs_rename(fs, path, f->path, text);
+    }
     if (e != ERR_NONE) {
         (void)unlink(path);
     }
-    ERR_CHAIN(e, env_fs_sync_dir(fs, dirname(path), text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_dir(fs, dirname(path), text);
+    }
     if (e == ERR_NONE && dup3(os_file_fd(copy), f->fd, O_CLOEXEC) < 0) {
         e = errno_error(text, "reopen", f->path);
     }

@@ -25,8 +25,9 @@ enum err quorum_create_snapshot(struct env_fs *fs, const char *dir, struct quoru
         int64_t size_bytes = 0;
         e = snapshot_write(fs, part.path, &content, &size_bytes, text);
     }
-    ERR_CHAIN(e, snapshot_publish(fs, part.path, path.path, log_dir.path, text));
-    return e == ERR_NONE ? env_fs_sync_dir(fs, dir, text) : e;
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(snapshot_publish(fs, part.path, path.path, log_dir.path, text));
+    return env_fs_sync_dir(fs, dir, text);
 }
 
 enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_voter_set *voters,
@@ -46,6 +47,6 @@ enum err quorum_format_records(struct env_fs *fs, const char *dir,
     int64_t size_bytes = 0;
     snprintf(path.path, sizeof path.path, "%.1000s/bootstrap.checkpoint", dir);
     snprintf(part.path, sizeof part.path, "%.1080s.tmp", path.path);
-    enum err e = snapshot_write(fs, part.path, &content, &size_bytes, text);
-    return e == ERR_NONE ? snapshot_publish(fs, part.path, path.path, dir, text) : e;
+    RETURN_IF_ERROR(snapshot_write(fs, part.path, &content, &size_bytes, text));
+    return snapshot_publish(fs, part.path, path.path, dir, text);
 }

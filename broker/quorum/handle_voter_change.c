@@ -191,7 +191,9 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
     bool listeners_valid =
         QUORUM_PARSE_LISTENERS(&voter, request->listeners, quorum->config.listener);
     int16_t error = check_leader(quorum, request->cluster_id, &why);
-    ERR_CHAIN(error, validate_add(quorum, &voter, listeners_valid, &why));
+    if (error == KAFKA_NONE) {
+        error = validate_add(quorum, &voter, listeners_valid, &why);
+    }
     if (error != KAFKA_NONE) {
         respond(pending, error, why.text);
         return;
@@ -308,33 +310,39 @@ static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
     return 2 * up > left;
 }
 
-void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pending)
+static int16_t validate_remove(struct quorum *quorum,
+                               const struct remove_raft_voter_request *request,
+                               struct err_text *why)
 {
-    const struct remove_raft_voter_request *request = pending->call->request;
-    struct err_text why = {{0}};
-    int16_t error = check_leader(quorum, request->cluster_id, &why);
-    if (error == KAFKA_NONE &&
-        (request->voter_id < 0 || uuid_is_zero(&request->voter_directory_id))) {
-        err_set(&why, "the request must contain a valid voter ID and directory ID");
-        error = KAFKA_INVALID_REQUEST;
+    RETURN_IF_ERROR(check_leader(quorum, request->cluster_id, why));
+    if (request->voter_id < 0 || uuid_is_zero(&request->voter_directory_id)) {
+        err_set(why, "the request must contain a valid voter ID and directory ID");
+        return KAFKA_INVALID_REQUEST;
     }
-    ERR_CHAIN(error, check_change_allowed(quorum, &why));
+    RETURN_IF_ERROR(check_change_allowed(quorum, why));
     const struct quorum_voter *voter = quorum_set_find(quorum_voters(quorum), request->voter_id);
-    if (error == KAFKA_NONE &&
-        (voter == NULL || !uuid_equal(&voter->directory_id, &request->voter_directory_id) ||
-         quorum_voters(quorum)->count == 1)) {
-        err_set(&why,
+    if (voter == NULL || !uuid_equal(&voter->directory_id, &request->voter_directory_id) ||
+        quorum_voters(quorum)->count == 1) {
+        err_set(why,
                 voter == NULL ? "node %" PRId32 " is not a voter"
                               : "voter %" PRId32 " cannot be removed: its directory ID does not "
                                 "match the request, or it is the only voter",
                 request->voter_id);
-        error = KAFKA_VOTER_NOT_FOUND;
+        return KAFKA_VOTER_NOT_FOUND;
     }
-    if (error == KAFKA_NONE && !has_live_majority(quorum, request->voter_id)) {
-        err_set(&why, "removing this voter would leave the quorum without a live majority; restart "
-                      "or remove the offline voters first");
-        error = KAFKA_REQUEST_TIMED_OUT;
+    if (!has_live_majority(quorum, request->voter_id)) {
+        err_set(why, "removing this voter would leave the quorum without a live majority; restart "
+                     "or remove the offline voters first");
+        return KAFKA_REQUEST_TIMED_OUT;
     }
+    return KAFKA_NONE;
+}
+
+void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pending)
+{
+    const struct remove_raft_voter_request *request = pending->call->request;
+    struct err_text why = {{0}};
+    int16_t error = validate_remove(quorum, request, &why);
     if (error != KAFKA_NONE) {
         respond(pending, error, why.text);
         return;

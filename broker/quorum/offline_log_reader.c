@@ -43,8 +43,10 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
                 (long long)inspection->end.end_offset, (long long)batch->base_offset - 1);
         inspection->error = ERR_TRUNCATED;
     }
-    ERR_CHAIN(inspection->error,
-              record_iterator_init(&walk, data, batch->size, batch->size, &inspection->text));
+    if (inspection->error == ERR_NONE) {
+        inspection->error =
+            record_iterator_init(&walk, data, batch->size, batch->size, &inspection->text);
+    }
     if (inspection->error != ERR_NONE) {
         return;
     }
@@ -84,8 +86,10 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
             err_wrap(text, "%s", path);
         }
     }
-    ERR_CHAIN(error, log_inspect_segments(fs, inspection.dir.path, inspection.snapshot_end,
-                                          visit_batch, &inspection, text));
+    if (error == ERR_NONE) {
+        error = log_inspect_segments(fs, inspection.dir.path, inspection.snapshot_end, visit_batch,
+                                     &inspection, text);
+    }
     if ((error == ERR_NONE || error == ERR_TRUNCATED) && inspection.error != ERR_NONE) {
         err_set(text, "%s", inspection.text.text);
         error = inspection.error;

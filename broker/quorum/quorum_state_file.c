@@ -167,7 +167,9 @@ static enum err check_file(struct quorum_state_file *file, struct env_fs *fs)
     AUTO_FREE uint8_t *found = mem_alloc(file->content.size + 1);
     size_t size = 0;
     enum err error = env_fs_open(fs, file->path, ENV_OPEN_DIRECT, &handle, NULL);
-    ERR_CHAIN(error, env_fs_read(fs, handle, found, file->content.size + 1, 0, &size, NULL));
+    if (error == ERR_NONE) {
+        error = env_fs_read(fs, handle, found, file->content.size + 1, 0, &size, NULL);
+    }
     file->rewritten = error != ERR_NONE || size != file->content.size ||
                       memcmp(found, file->content.data, size) != 0;
     env_file_unref(handle);

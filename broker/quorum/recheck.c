@@ -39,7 +39,9 @@ static enum err recheck_run(struct quorum_task *task, struct env_fs *fs)
     RETURN_IF_ERROR(env_fs_open(fs, job->path.path, ENV_OPEN_DIRECT, &file, &task->text));
     enum err e =
         snapshot_read(fs, file, job->snapshot.size_bytes, job->at, CHUNK_BYTES, &buf, &task->text);
-    ERR_CHAIN(e, check_headers(job, buf));
+    if (e == ERR_NONE) {
+        e = check_headers(job, buf);
+    }
     err_wrap(&task->text, "%s", job->path.path);
     buf_unref(buf);
     env_file_unref(file);

@@ -110,8 +110,10 @@ static enum err compare_run(struct quorum_task *task, struct env_fs *fs)
     snprintf(path, sizeof path, "%s/%020" PRId64 ".log", job->dir.path,
              job->damage.segment_base_offset);
     enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL);
-    ERR_CHAIN(e, env_fs_read(fs, file, stored, size, job->damage.position + (int64_t)job->last_at,
-                             &got, NULL));
+    if (e == ERR_NONE) {
+        e = env_fs_read(fs, file, stored, size, job->damage.position + (int64_t)job->last_at, &got,
+                        NULL);
+    }
     bool same =
         e == ERR_NONE && got == size &&
         (memcmp(stored + CRC_AT, copy + CRC_AT, sizeof(uint32_t)) == 0 ||

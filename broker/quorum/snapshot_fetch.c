@@ -33,31 +33,37 @@ static enum err validate_and_publish(struct chunk_job *chunk, struct env_fs *fs,
     enum err e = snapshot_check(fs, file, chunk->snapshot.size_bytes, text);
     err_wrap(text, "%s", chunk->part.path);
     struct quorum_snapshot found = chunk->snapshot;
-    ERR_CHAIN(e, snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text));
+    if (e == ERR_NONE) {
+        e = snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text);
+    }
     if (e == ERR_NONE && found.size_bytes != chunk->snapshot.size_bytes) {
         e = ERR_FAIL(text, ERR_CORRUPT, "%s has %" PRId64 " bytes, expected %" PRId64,
                      chunk->part.path, found.size_bytes, chunk->snapshot.size_bytes);
     }
     chunk->snapshot.timestamp_ms = found.timestamp_ms;
-    return e == ERR_NONE
-               ? snapshot_publish(fs, chunk->part.path, chunk->path.path, chunk->dir.path, text)
-               : e;
+    RETURN_IF_ERROR(e);
+    return snapshot_publish(fs, chunk->part.path, chunk->path.path, chunk->dir.path, text);
+}
+
+static enum err store_chunk(struct chunk_job *chunk, struct env_fs *fs)
+{
+    LOCAL_FILE(file);
+    int flags = ENV_OPEN_WRITE | (chunk->at == 0 ? ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE : 0);
+    struct env_iov iov = {chunk->buf->data, chunk->buf->size};
+    RETURN_IF_ERROR(env_fs_open(fs, chunk->part.path, flags, &file, &chunk->task.text));
+    RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, chunk->at, &chunk->task.text));
+    /* Sync every chunk: the kernel may forget a write-back error while the file is closed. */
+    RETURN_IF_ERROR(env_fs_sync_data(fs, file, &chunk->task.text));
+    if (chunk->snapshot.size_bytes >= 0) {
+        RETURN_IF_ERROR(validate_and_publish(chunk, fs, file));
+    }
+    return ERR_NONE;
 }
 
 static enum err chunk_run(struct quorum_task *task, struct env_fs *fs)
 {
     struct chunk_job *chunk = CONTAINER_OF(task, struct chunk_job, task);
-    struct env_file *file = NULL;
-    int flags = ENV_OPEN_WRITE | (chunk->at == 0 ? ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE : 0);
-    struct env_iov iov = {chunk->buf->data, chunk->buf->size};
-    enum err e = env_fs_open(fs, chunk->part.path, flags, &file, &task->text);
-    ERR_CHAIN(e, env_fs_write(fs, file, &iov, 1, chunk->at, &task->text));
-    /* Sync every chunk: the kernel may forget a write-back error while the file is closed. */
-    ERR_CHAIN(e, env_fs_sync_data(fs, file, &task->text));
-    if (e == ERR_NONE && chunk->snapshot.size_bytes >= 0) {
-        e = validate_and_publish(chunk, fs, file);
-    }
-    env_file_unref(file);
+    enum err e = store_chunk(chunk, fs);
     if (e == ERR_NO_SPACE || e == ERR_CORRUPT) {
         (void)env_fs_unlink(fs, chunk->part.path, NULL);
     }

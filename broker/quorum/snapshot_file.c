@@ -160,12 +160,18 @@ enum err snapshot_read(struct env_fs *fs, struct env_file *file, int64_t size_by
     size_t last_at = 0;
     *out = NULL;
     enum err e = read_bytes(fs, file, at, want, &buf, text);
-    ERR_CHAIN(e, validate_batches(buf, at, &whole, &last, &last_at, text));
+    if (e == ERR_NONE) {
+        e = validate_batches(buf, at, &whole, &last, &last_at, text);
+    }
     if (e == ERR_NONE && whole == 0) {
         e = first_batch_size(buf, left, &want, text);
         RELEASE_AND_NULL(buf_unref, buf);
-        ERR_CHAIN(e, read_bytes(fs, file, at, want, &buf, text));
-        ERR_CHAIN(e, validate_batches(buf, at, &whole, &last, &last_at, text));
+        if (e == ERR_NONE) {
+            e = read_bytes(fs, file, at, want, &buf, text);
+        }
+        if (e == ERR_NONE) {
+            e = validate_batches(buf, at, &whole, &last, &last_at, text);
+        }
     }
     struct batch first;
     if (e == ERR_NONE && at == 0 &&
@@ -216,7 +222,9 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
     if (e == ERR_NONE && out->size_bytes == 0) {
         e = ERR_FAIL(text, ERR_CORRUPT, "the snapshot file is empty");
     }
-    ERR_CHAIN(e, snapshot_read(fs, file, out->size_bytes, 0, HEADER_READ_BYTES, &buf, text));
+    if (e == ERR_NONE) {
+        e = snapshot_read(fs, file, out->size_bytes, 0, HEADER_READ_BYTES, &buf, text);
+    }
     if (e == ERR_NONE) {
         struct batch batch;
         struct record_iterator walk;
@@ -311,8 +319,22 @@ static enum err write_footer_and_sync(struct snapshot_writer *w)
     wire_put_i16(&value, 0);
     wire_put_uvarint(&value, 0);
     quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_FOOTER, &value);
-    ERR_CHAIN(e, flush(w, BATCH_CONTROL));
-    return e == ERR_NONE ? env_fs_sync_data(w->fs, w->file, w->text) : e;
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(flush(w, BATCH_CONTROL));
+    return env_fs_sync_data(w->fs, w->file, w->text);
+}
+
+static enum err write_content(struct env_fs *fs, const char *path,
+                              const struct snapshot_content *content, struct snapshot_writer *w,
+                              struct err_text *text)
+{
+    RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE,
+                                &w->file, text));
+    RETURN_IF_ERROR(write_header(w, content));
+    if (content->source.write != NULL) {
+        RETURN_IF_ERROR(content->source.write(content->source.state, write_record, w));
+    }
+    return write_footer_and_sync(w);
 }
 
 enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapshot_content *content,
@@ -321,13 +343,7 @@ enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapsh
     struct snapshot_writer w = {
         .text = text, .fs = fs, .epoch = content->epoch, .timestamp_ms = content->now_ms};
     batch_builder_init(&w.builder);
-    enum err e =
-        env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &w.file, text);
-    ERR_CHAIN(e, write_header(&w, content));
-    if (e == ERR_NONE && content->source.write != NULL) {
-        e = content->source.write(content->source.state, write_record, &w);
-    }
-    ERR_CHAIN(e, write_footer_and_sync(&w));
+    enum err e = write_content(fs, path, content, &w, text);
     *size_bytes = w.at;
     env_file_unref(w.file);
     batch_builder_free(&w.builder);
@@ -338,6 +354,6 @@ enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapsh
 enum err snapshot_publish(struct env_fs *fs, const char *part, const char *path, const char *dir,
                           struct err_text *text)
 {
-    enum err e = env_fs_rename(fs, part, path, text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, dir, text) : e;
+    RETURN_IF_ERROR(env_fs_rename(fs, part, path, text));
+    return env_fs_sync_dir(fs, dir, text);
 }

@@ -30,7 +30,9 @@ static void process_chunk(struct quorum *quorum)
         err_set(&text, "a read returned no records although the log end offset was not reached");
         error = ERR_CORRUPT;
     }
-    ERR_CHAIN(error, quorum_history_read(quorum, buf->data, buf->size, INT64_MIN, &text));
+    if (error == ERR_NONE) {
+        error = quorum_history_read(quorum, buf->data, buf->size, INT64_MIN, &text);
+    }
     buf_unref(buf);
     if (error != ERR_NONE) {
         err_wrap(&text, "cannot scan the metadata log for voter records");

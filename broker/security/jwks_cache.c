@@ -59,8 +59,8 @@ static enum err download_document(struct jwks_cache *cache, struct env_fs *fs)
     if (!tls_config_has_store(&request.tls.truststore)) {
         request.tls.truststore = cache->default_truststore;
     }
-    ERR_CHAIN(error, http_download(fs, &request, &cache->document, &cache->why));
-    return error;
+    RETURN_IF_ERROR(error);
+    return http_download(fs, &request, &cache->document, &cache->why);
 }
 
 static void load_keys(struct env_job *job, struct env_fs *fs)

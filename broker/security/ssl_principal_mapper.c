@@ -89,13 +89,11 @@ static enum err apply_rule(const struct rule *rule, char name[JAVA_REGEX_NAME_BY
     if (rule->pattern == NULL) {
         return ERR_NONE;
     }
-    enum err error = java_regex_match(rule->pattern, name, text);
+    RETURN_IF_ERROR(java_regex_match(rule->pattern, name, text));
     /* Kafka searches again without anchors, which matters for patterns that lack ^ and $. */
-    if (error == ERR_NONE) {
-        error = java_regex_replace(rule->pattern, rule->replacement,
-                                   JAVA_REGEX_EVERY_MATCH | JAVA_REGEX_LENIENT, name, text);
-    }
-    return error == ERR_NONE ? java_regex_change_case(rule->letter_case, name, text) : error;
+    RETURN_IF_ERROR(java_regex_replace(rule->pattern, rule->replacement,
+                                       JAVA_REGEX_EVERY_MATCH | JAVA_REGEX_LENIENT, name, text));
+    return java_regex_change_case(rule->letter_case, name, text);
 }
 
 struct principal *ssl_principal_mapper_apply(const struct ssl_principal_mapper *mapper,

@@ -14,8 +14,9 @@ static void read_file(struct env_fs *fs, const char *dir, const char *name,
     image_free(out->image);
     out->image = image_new();
     out->error = env_fs_read_file(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
-    ERR_CHAIN(out->error,
-              image_apply_batches(out->image, NULL, content.data, content.size, &out->text));
+    if (out->error == ERR_NONE) {
+        out->error = image_apply_batches(out->image, NULL, content.data, content.size, &out->text);
+    }
 }
 
 static bool lacks_metadata_version(const struct bootstrap_records *records)

@@ -75,7 +75,9 @@ static bool read_identity(struct recovery *r, const char *dir, struct log_dir_me
     LOCAL_BYTES(content);
     r->error =
         env_fs_read_file(r->fs, join(r, dir, "meta.properties"), META_BYTES_MAX, &content, r->text);
-    ERR_CHAIN(r->error, meta_parse(content.data, content.size, out, r->text));
+    if (r->error == ERR_NONE) {
+        r->error = meta_parse(content.data, content.size, out, r->text);
+    }
     if (r->error != ERR_NONE) {
         err_wrap(r->text, "cannot identify the node that owns %s", dir);
     }
@@ -85,8 +87,9 @@ static bool read_identity(struct recovery *r, const char *dir, struct log_dir_me
 static void apply_record(void *ctx, const void *record, size_t size_bytes, int64_t offset)
 {
     struct recovery *r = ctx;
-    ERR_CHAIN(r->error,
-              image_apply_record(r->loading, NULL, record, size_bytes, offset, 0, 0, r->text));
+    if (r->error == ERR_NONE) {
+        r->error = image_apply_record(r->loading, NULL, record, size_bytes, offset, 0, 0, r->text);
+    }
 }
 
 /* Builds r->loading from a log. An unfinished metadata transaction (KIP-868) is aborted. */
@@ -231,8 +234,10 @@ static void back_up_file(void *ctx, const char *name, bool is_dir)
     }
     enum err e = env_fs_open(r->fs, join(r, join(r, r->dir, QUORUM_TOPIC "-0"), name),
                              ENV_OPEN_READ, &from, r->text);
-    ERR_CHAIN(e, env_fs_open(r->fs, join(r, r->options->backup, name),
-                             ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, r->text));
+    if (e == ERR_NONE) {
+        e = env_fs_open(r->fs, join(r, r->options->backup, name), ENV_OPEN_WRITE | ENV_OPEN_CREATE,
+                        &to, r->text);
+    }
     AUTO_FREE uint8_t *buffer = mem_alloc(COPY_BYTES);
     size_t got = COPY_BYTES;
     for (int64_t at = 0; e == ERR_NONE && got == COPY_BYTES; at += COPY_BYTES) {
@@ -252,8 +257,12 @@ static void back_up(struct recovery *r)
     const char *backup = r->options->backup;
     r->error = env_fs_mkdir(r->fs, backup, r->text);
     for_each_file(r, join(r, r->dir, QUORUM_TOPIC "-0"), back_up_file);
-    ERR_CHAIN(r->error, env_fs_sync_dir(r->fs, backup, r->text));
-    ERR_CHAIN(r->error, env_fs_sync_dir(r->fs, join(r, backup, ".."), r->text));
+    if (r->error == ERR_NONE) {
+        r->error = env_fs_sync_dir(r->fs, backup, r->text);
+    }
+    if (r->error == ERR_NONE) {
+        r->error = env_fs_sync_dir(r->fs, join(r, backup, ".."), r->text);
+    }
     if (r->error == ERR_NONE) {
         bytes_printf(r->report, "The previous " QUORUM_TOPIC "-0 was copied to %s.\n", backup);
     } else {
@@ -330,8 +339,8 @@ static enum err write_records(const void *state, image_put_fn *put, void *to)
                                       .broker_epoch = -1,
                                       .next_producer_id =
                                           image_next_producer_id(r->newest) + PRODUCER_ID_GAP};
-    enum err error = image_write(r->newest, rewrite_record, &out);
-    return error == ERR_NONE ? put_message(&out, RECORD_PRODUCER_IDS, 0, &ids) : error;
+    RETURN_IF_ERROR(image_write(r->newest, rewrite_record, &out));
+    return put_message(&out, RECORD_PRODUCER_IDS, 0, &ids);
 }
 
 static void execute(struct recovery *r, const struct endpoint_list *listeners, int64_t wall_ms)
@@ -362,7 +371,9 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
     if (contains(&r->survivors, self->id)) {
         back_up(r);
     }
-    ERR_CHAIN(r->error, quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text));
+    if (r->error == ERR_NONE) {
+        r->error = quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text);
+    }
     if (r->error == ERR_NONE) {
         bytes_printf(r->report,
                      "The quorum is recovered. Start this node, and then the others.\n"
@@ -383,9 +394,13 @@ static void lock_node(struct recovery *r, const struct broker_settings *settings
     } else if (read_identity(r, r->dir, &r->identity) && r->identity.node_id != settings->node_id) {
         REJECT(r, "%s belongs to node %d: correct node.id", r->dir, r->identity.node_id);
     }
-    ERR_CHAIN(r->error, env_fs_open(r->fs, join(r, r->dir, DIR_LOCK_FILE),
-                                    ENV_OPEN_WRITE | ENV_OPEN_CREATE, lock, r->text));
-    ERR_CHAIN(r->error, env_fs_lock(r->fs, *lock, r->text));
+    if (r->error == ERR_NONE) {
+        r->error = env_fs_open(r->fs, join(r, r->dir, DIR_LOCK_FILE),
+                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, lock, r->text);
+    }
+    if (r->error == ERR_NONE) {
+        r->error = env_fs_lock(r->fs, *lock, r->text);
+    }
     if (r->error == ERR_IN_USE) {
         err_set(r->text, "%s is in use: stop every node first", r->dir);
     }

@@ -62,6 +62,18 @@ static void finish(struct follower_state_load *load, struct log_remote_state *st
     done(ctx, state, why);
 }
 
+static enum err download_state(const struct remote_call *call, const struct remote_location *at,
+                               int32_t segment_bytes, struct log_remote_state *state,
+                               struct remote_manifest **manifest, struct bytes *epochs,
+                               struct err_text *text)
+{
+    RETURN_IF_ERROR(remote_objects_read_manifest(call, at, segment_bytes, manifest, text));
+    RETURN_IF_ERROR(
+        remote_objects_read_index(call, at, *manifest, REMOTE_INDEX_LEADER_EPOCH, epochs, text));
+    return remote_objects_read_index(call, at, *manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                                     &state->producer_snapshot, text);
+}
+
 enum err follower_state_read(const struct remote_call *call, const struct remote_location *at,
                              int32_t segment_bytes, struct log_remote_state *state,
                              struct err_text *text)
@@ -69,11 +81,7 @@ enum err follower_state_read(const struct remote_call *call, const struct remote
     struct remote_manifest *manifest = NULL;
     LOCAL_BYTES(epochs);
     char key[OBJECT_KEY_MAX_BYTES + 1];
-    enum err e = remote_objects_read_manifest(call, at, segment_bytes, &manifest, text);
-    ERR_CHAIN(
-        e, remote_objects_read_index(call, at, manifest, REMOTE_INDEX_LEADER_EPOCH, &epochs, text));
-    ERR_CHAIN(e, remote_objects_read_index(call, at, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                                           &state->producer_snapshot, text));
+    enum err e = download_state(call, at, segment_bytes, state, &manifest, &epochs, text);
     if (e == ERR_NONE && (e = log_remote_state_parse(state, &epochs, text)) != ERR_NONE &&
         remote_objects_key(call->config, at, REMOTE_OBJECT_INDEXES, key, NULL) == ERR_NONE) {
         err_wrap(text, "object %s is damaged", key);

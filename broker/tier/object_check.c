@@ -81,6 +81,19 @@ static enum err read_indexes(struct object_check *check, const struct remote_cal
     return e;
 }
 
+static enum err check_manifest_and_state(struct object_check *check, struct remote_call *call,
+                                         const struct remote_location *at,
+                                         struct remote_manifest **manifest, bool *lacks_checksum,
+                                         struct err_text *text)
+{
+    RETURN_IF_ERROR(
+        remote_objects_read_manifest(call, at, check->segment->size_bytes, manifest, text));
+    RETURN_IF_ERROR(
+        remote_objects_check(call, at, *manifest, &check->was_rewritten, lacks_checksum, text));
+    return read_indexes(check, call, *manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                        REMOTE_INDEX_TRANSACTION);
+}
+
 static void check_run(void *ctx, struct env_fs *fs)
 {
     struct object_check *check = ctx;
@@ -89,12 +102,7 @@ static void check_run(void *ctx, struct env_fs *fs)
     struct err_text *text = &check->text;
     struct remote_manifest *manifest = NULL;
     bool lacks_checksum = false;
-    enum err e =
-        remote_objects_read_manifest(&call, at, check->segment->size_bytes, &manifest, text);
-    ERR_CHAIN(
-        e, remote_objects_check(&call, at, manifest, &check->was_rewritten, &lacks_checksum, text));
-    ERR_CHAIN(e, read_indexes(check, &call, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                              REMOTE_INDEX_TRANSACTION));
+    enum err e = check_manifest_and_state(check, &call, at, &manifest, &lacks_checksum, text);
     bool reads = check->depth == CHECK_CONTENT ||
                  (check->depth >= CHECK_UNCONFIRMED && lacks_checksum) ||
                  (check->depth >= CHECK_REWRITTEN && check->was_rewritten);

@@ -95,7 +95,9 @@ static void check_run(void *ctx, struct env_fs *fs)
     struct check_task *task = ctx;
     struct remote_call call = {{.store = task->tier->store, .fs = fs}, &task->tier->storage};
     task->error = object_store_check(&call.objects, task->key, &task->text);
-    ERR_CHAIN(task->error, remote_objects_check_keys(&call, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error = remote_objects_check_keys(&call, &task->text);
+    }
 }
 
 static void check_finished(void *ctx)

@@ -159,10 +159,8 @@ static enum err search_credentials_file(struct search *search)
     const char *path = search->config->credentials_file;
     const char *content = NULL;
     search->is_configured = path != NULL;
-    enum err e = path != NULL ? read_file(search, path, &content) : ERR_NOT_FOUND;
-    return e != ERR_NONE
-               ? e
-               : properties_read(path, content, strlen(content), on_property, search, search->text);
+    RETURN_IF_ERROR(path != NULL ? read_file(search, path, &content) : ERR_NOT_FOUND);
+    return properties_read(path, content, strlen(content), on_property, search, search->text);
 }
 
 static enum err search_properties(struct search *search)
@@ -318,7 +316,9 @@ static enum err read_profiles(struct search *search)
     const char *config = get_option(search, "aws.configFile", "AWS_CONFIG_FILE", "~/.aws/config");
     search->profile = get_option(search, "aws.profile", "AWS_PROFILE", "default");
     enum err e = read_profile_file(search, credentials, &search->files.credentials);
-    e = e != ERR_NONE ? e : read_profile_file(search, config, &search->files.config);
+    if (e == ERR_NONE) {
+        e = read_profile_file(search, config, &search->files.config);
+    }
     search->is_configured = e != ERR_NONE;
     return e;
 }
@@ -359,7 +359,8 @@ static enum err use_profile(struct search *search, int depth)
             : base == NULL && depth < SOURCE_PROFILES_MAX ? use_profile(search, depth + 1)
                                                           : ERR_INVALID;
         search->is_configured = true;
-        return e != ERR_NONE ? e : assume_role(search, role, NULL);
+        RETURN_IF_ERROR(e);
+        return assume_role(search, role, NULL);
     }
     if (command != NULL && search->config->run != NULL) {
         struct bytes output = {0};
@@ -424,7 +425,8 @@ static enum err search_container(struct search *search)
         token == NULL && token_path != NULL ? read_file(search, token_path, &token) : ERR_NONE;
     const char *header =
         token != NULL ? arena_printf(&search->arena, "Authorization: %s", token) : NULL;
-    return e != ERR_NONE ? e : download_json(search, url, header);
+    RETURN_IF_ERROR(e);
+    return download_json(search, url, header);
 }
 
 static const char *get_instance_option(struct search *search, const char *property,

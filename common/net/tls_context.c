@@ -116,7 +116,9 @@ static enum err load_store(const struct net_tls *tls, const struct tls_config *c
     } else {
         name = source->path;
         e = file_refuse_pipe(source->path, text);
-        e = e != ERR_NONE ? e : read_file(ctx, source->path, &contents, text);
+        if (e == ERR_NONE) {
+            e = read_file(ctx, source->path, &contents, text);
+        }
     }
     if (e == ERR_NONE) {
         store.data = contents.data != NULL ? contents.data : (const uint8_t *)"";

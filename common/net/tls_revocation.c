@@ -35,7 +35,9 @@ enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_f
 {
     LOCAL_BYTES(file);
     enum err e = file_refuse_pipe(path, text);
-    e = e != ERR_NONE ? e : read_file(ctx, path, &file, text);
+    if (e == ERR_NONE) {
+        e = read_file(ctx, path, &file, text);
+    }
     tls->crls = sk_X509_CRL_new_null();
     if (e == ERR_NONE && (file.size == 0 || !parse_crls(tls, &file))) {
         e = ERR_FAIL(text, ERR_INVALID,

@@ -341,7 +341,9 @@ static enum err select_entry(const char *start, const char *end, enum jaas_modul
     AUTO_FREE char *config = memcpy(mem_zalloc(size + 1), start, size);
     struct jaas entry = {0};
     enum err error = check_expanded(config, text);
-    error = error != ERR_NONE ? error : jaas_read(config, &entry, text);
+    if (error == ERR_NONE) {
+        error = jaas_read(config, &entry, text);
+    }
     explicit_bzero(config, size);
     if (error == ERR_NONE && entry.module == module) {
         merge_entry(out, &entry);

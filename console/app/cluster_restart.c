@@ -264,7 +264,9 @@ static int execute(struct restart_run *run, const struct options *o, const struc
     enum err e = m != NULL ? journal_begin_procedure(run->journal, RESTART_JOURNAL_KIND, title,
                                                      plan->cluster_id, bootstrap, &text)
                            : journal_resume_procedure(run->journal, resumed, bootstrap, &text);
-    e = e == ERR_NONE ? restart_journal_write_plan(run->journal, plan, &text) : e;
+    if (e == ERR_NONE) {
+        e = restart_journal_write_plan(run->journal, plan, &text);
+    }
     return e == ERR_NONE ? restart_nodes(run, o) : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
 

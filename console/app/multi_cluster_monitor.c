@@ -60,22 +60,23 @@ static void on_poll_ended(void *ctx, const char *why)
     snprintf(w->why, sizeof w->why, "%s", why);
 }
 
-static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
+static enum err create_poller(struct monitored_cluster *w, uv_loop_t *loop, struct err_text *text)
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
+    RETURN_IF_ERROR(context_apply(&w->target, &w->context, text));
+    if (connection_options_need_prompt(w->context.settings)) {
+        return ERR_FAIL(text, ERR_ACCESS, "password required; press Enter to connect");
+    }
+    RETURN_IF_ERROR(connection_options_new(w->context.settings, &w->way, text));
+    return poll_new(loop, w->target.bootstrap, w->way, POLL_STAGE_MS, POLL_REQUEST_MS, &events, w,
+                    &w->poll, text);
+}
+
+static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
+{
     struct err_text text = {""};
     w->target.context = w->name;
-    enum err e = context_apply(&w->target, &w->context, &text);
-    if (e == ERR_NONE && connection_options_need_prompt(w->context.settings)) {
-        e = ERR_FAIL(&text, ERR_ACCESS, "password required; press Enter to connect");
-    }
-    if (e == ERR_NONE) {
-        e = connection_options_new(w->context.settings, &w->way, &text);
-    }
-    if (e == ERR_NONE) {
-        e = poll_new(loop, w->target.bootstrap, w->way, POLL_STAGE_MS, POLL_REQUEST_MS, &events, w,
-                     &w->poll, &text);
-    }
+    enum err e = create_poller(w, loop, &text);
     if (e != ERR_NONE) {
         snprintf(w->why, sizeof w->why, "%.299s", text.text);
         return;

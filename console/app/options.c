@@ -682,7 +682,9 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     out->command = call.command;
     out->check = call.command->is_check;
     set_words(out, call.words, call.count);
-    e = e != ERR_NONE ? e : store_options(out, &a, call.command, text);
+    if (e == ERR_NONE) {
+        e = store_options(out, &a, call.command, text);
+    }
     return e != ERR_NONE || out->help || out->version ? e : prepare_command(out, text);
 }
 
@@ -707,8 +709,8 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
         }
     }
     set_words(out, a.words, a.word_count);
-    enum err e = store_options(out, &a, call->command, text);
-    return e != ERR_NONE ? e : prepare_command(out, text);
+    RETURN_IF_ERROR(store_options(out, &a, call->command, text));
+    return prepare_command(out, text);
 }
 
 int64_t options_stage_ms(const struct options *o)

@@ -14,9 +14,8 @@ enum err restart_journal_lock(const char *cluster_id, enum restart_lock lock, in
 {
     char root[JOURNAL_PATH_BYTES];
     char path[JOURNAL_PATH_BYTES];
-    enum err e = journal_root(root, text);
-    e = e == ERR_NONE ? journal_create_dirs(root, text) : e;
-    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(journal_root(root, text));
+    RETURN_IF_ERROR(journal_create_dirs(root, text));
     /* The cluster chooses its id, so the id itself must not become a path. */
     snprintf(path, sizeof path, "%.4000s/restart-%08x%s.lock", root,
              (unsigned)utf8_java_hash_abs(cluster_id, strlen(cluster_id)),
@@ -25,7 +24,7 @@ enum err restart_journal_lock(const char *cluster_id, enum restart_lock lock, in
     if (*fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) == 0) {
         return ERR_NONE;
     }
-    e = errno == EWOULDBLOCK ? ERR_BUSY : err_from_errno(errno);
+    enum err e = errno == EWOULDBLOCK ? ERR_BUSY : err_from_errno(errno);
     err_set(text, "cannot lock %.300s: %s", path, strerror(errno));
     if (*fd >= 0) {
         close(*fd);

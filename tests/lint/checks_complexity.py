@@ -9,7 +9,7 @@ from source_tree import Finding
 
 PRODUCT = ("broker/", "common/", "console/")
 MAX_BRANCHES = 20
-BRANCH = re.compile(r"\b(?:if|for|while|case|RETURN_IF_\w+|ERR_CHAIN|[A-Z_]*FOR_?EACH[A-Z_]*)\b|&&|\|\||\?")
+BRANCH = re.compile(r"\b(?:if|for|while|case|RETURN_IF_\w+|[A-Z_]*FOR_?EACH[A-Z_]*)\b|&&|\|\||\?")
 BRANCHES = "tests/lint/baseline_branches.txt"
 CYCLES = "tests/lint/baseline_cycles.txt"
 LOWER = "run tests/lint/lint.py --lower-baselines . build/dev"

@@ -191,7 +191,9 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
                                  commit->account);
     }
-    ERR_CHAIN(error, coordinator_append(&commit->batch));
+    if (error == KAFKA_NONE) {
+        error = coordinator_append(&commit->batch);
+    }
     if (error == KAFKA_NONE) {
         coordinator_respond(call, commit->batch.shard, fail);
         return;

@@ -280,7 +280,9 @@ static void handle_partition(struct coordinator_call *call, const struct uuid *t
         op.shard = share_shard_of(base);
         op.stored = stored_state_find(op.shard, op.key);
         error = check(&op);
-        ERR_CHAIN(error, apply(&op));
+        if (error == KAFKA_NONE) {
+            error = apply(&op);
+        }
     }
     op.result.error = error;
     if (error != KAFKA_NONE && op.result.error_message == NULL) {

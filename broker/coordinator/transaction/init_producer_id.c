@@ -46,8 +46,8 @@ static int16_t assign_next_epoch(struct transaction *txn,
         return KAFKA_PRODUCER_FENCED;
     }
     if (state->transaction_status == TXN_ONGOING) {
-        int16_t error = txn_fence(txn);
-        return error != KAFKA_NONE ? error : KAFKA_CONCURRENT_TRANSACTIONS;
+        RETURN_IF_ERROR(txn_fence(txn));
+        return KAFKA_CONCURRENT_TRANSACTIONS;
     }
     bool bump = is_new_instance || request->producer_epoch == state->producer_epoch;
     if (!bump && request->producer_epoch != txn->previous_epoch) {

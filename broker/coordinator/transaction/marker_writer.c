@@ -108,11 +108,11 @@ static int16_t append_marker(struct marker_writes *writes,
     replica_prioritize(replica);
     int16_t error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    ERR_CHAIN(error, check_epochs(replica_log(replica), marker));
-    if (error == KAFKA_NONE && writes->requester != NULL && audit_is_backlogged(true)) {
-        error = KAFKA_POLICY_VIOLATION;
-    }
     RETURN_IF_ERROR(error);
+    RETURN_IF_ERROR(check_epochs(replica_log(replica), marker));
+    if (writes->requester != NULL && audit_is_backlogged(true)) {
+        return KAFKA_POLICY_VIOLATION;
+    }
     struct coordinator_shard *shard = NULL;
     if (wire_str_is(in->name, groups->machine->topic)) {
         shard = coordinator_shard_at(groups, out->partition_index, &error);

@@ -111,7 +111,9 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
             *ended = true;
             break;
         }
-        ERR_CHAIN(e, each(c, fs, &found, text));
+        if (e == ERR_NONE) {
+            e = each(c, fs, &found, text);
+        }
         if (e == ERR_NONE) {
             c->position = checker.scan.at;
             c->next_offset = checker.next_offset;
@@ -464,18 +466,21 @@ static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budge
         c->to_size = 0;
         gap_writer_create(&c->gaps, fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX);
     }
-    while (e == ERR_NONE && c->at < c->group_end && c->step_bytes < budget_bytes) {
+    RETURN_IF_ERROR(e);
+    while (c->at < c->group_end && c->step_bytes < budget_bytes) {
         bool ended = false;
-        e = c->from == NULL ? open_source(c, fs, text) : ERR_NONE;
-        ERR_CHAIN(e, read_batches(c, fs, budget_bytes, copy_batch, &ended, text));
-        if (e == ERR_NONE && ended) {
+        if (c->from == NULL) {
+            RETURN_IF_ERROR(open_source(c, fs, text));
+        }
+        RETURN_IF_ERROR(read_batches(c, fs, budget_bytes, copy_batch, &ended, text));
+        if (ended) {
             close_source(c);
         }
     }
-    if (e == ERR_NONE && c->at == c->group_end) {
+    if (c->at == c->group_end) {
         c->phase = COMPACTION_SEAL;
     }
-    return e;
+    return ERR_NONE;
 }
 
 static enum err write_index(struct compaction *c, struct env_fs *fs, const struct bytes *content,
@@ -497,6 +502,21 @@ static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_t
     return txns_write_or_remove(fs, c->path, base, &content, text);
 }
 
+static enum err write_sealed_files(struct compaction *c, struct env_fs *fs, struct bytes *offsets,
+                                   struct bytes *times, struct err_text *text)
+{
+    RETURN_IF_ERROR(write_pending(c, fs, text));
+    ASSERT(c->to_size == c->summary.size);
+    RETURN_IF_ERROR(segment_sync(fs, c->to, text));
+    RETURN_IF_ERROR(write_index(c, fs, offsets, ".index.cleaned", text));
+    RETURN_IF_ERROR(write_index(c, fs, times, ".timeindex.cleaned", text));
+    int64_t next_base = c->sources[c->group_end - 1].next_base_offset;
+    gap_writer_add(&c->gaps, fs, next_base, next_base);
+    RETURN_IF_ERROR(gap_writer_finish(&c->gaps, fs, true, text));
+    RETURN_IF_ERROR(write_txns(c, fs, text));
+    return env_fs_sync_dir(fs, c->path, text);
+}
+
 static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     LOCAL_BYTES(offsets);
@@ -504,18 +524,7 @@ static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_te
     index_add_time(&c->summary.index, c->summary.base_offset, c->summary.max_timestamp,
                    c->summary.max_timestamp_offset);
     index_encode(&c->summary.index, &offsets, &times);
-    enum err e = write_pending(c, fs, text);
-    ASSERT(e != ERR_NONE || c->to_size == c->summary.size);
-    ERR_CHAIN(e, segment_sync(fs, c->to, text));
-    ERR_CHAIN(e, write_index(c, fs, &offsets, ".index.cleaned", text));
-    ERR_CHAIN(e, write_index(c, fs, &times, ".timeindex.cleaned", text));
-    if (e == ERR_NONE) {
-        int64_t next_base = c->sources[c->group_end - 1].next_base_offset;
-        gap_writer_add(&c->gaps, fs, next_base, next_base);
-        e = gap_writer_finish(&c->gaps, fs, true, text);
-    }
-    ERR_CHAIN(e, write_txns(c, fs, text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
+    enum err e = write_sealed_files(c, fs, &offsets, &times, text);
     index_free(&c->summary.index);
     c->phase = COMPACTION_SWAP;
     return e;
@@ -561,6 +570,23 @@ static bool has_snapshot(const struct compaction *c, struct env_fs *fs, int64_t 
     return has;
 }
 
+static enum err replace_sources(struct compaction *c, struct env_fs *fs, int64_t base,
+                                bool has_later_snapshot, struct err_text *text)
+{
+    for (size_t i = c->group + 1; i < c->group_end; i++) {
+        /* The usual rename to .deleted could fail on a full disk. */
+        RETURN_IF_ERROR(segment_remove_files(fs, c->path, c->sources[i].base_offset,
+                                             has_later_snapshot ? 0 : SEGMENT_SNAPSHOT, text));
+    }
+    if (c->group_end - c->group > 1) {
+        /* Make the removal of the old segments durable before renaming the .swap file. On a file
+         * system without a journal, a crash could otherwise leave overlapping segments. */
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, c->path, text));
+    }
+    RETURN_IF_ERROR(rename_all(c, fs, base, ".swap", "", text));
+    return env_fs_sync_dir(fs, c->path, text);
+}
+
 static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     int64_t base = c->sources[c->group].base_offset;
@@ -568,25 +594,20 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
     bool has_later_snapshot = end <= c->snapshot_offset || has_snapshot(c, fs, end);
     enum err e = rename_all(c, fs, base, ".cleaned", ".swap", text);
     c->swap_committed = c->swap_committed || e == ERR_NONE;
-    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
-    ERR_CHAIN(e, gap_index_install(fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX, text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_dir(fs, c->path, text);
+    }
+    if (e == ERR_NONE) {
+        e = gap_index_install(fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX, text);
+    }
     if (e == ERR_NOT_FOUND && c->swap_committed) {
         /* Unless an earlier attempt has renamed the new index, another program has removed it. */
         e = c->swap_retried ? ERR_NONE
                             : segment_remove_file(fs, c->path, base, GAP_INDEX_SUFFIX, text);
     }
-    for (size_t i = c->group + 1; e == ERR_NONE && i < c->group_end; i++) {
-        /* The usual rename to .deleted could fail on a full disk. */
-        e = segment_remove_files(fs, c->path, c->sources[i].base_offset,
-                                 has_later_snapshot ? 0 : SEGMENT_SNAPSHOT, text);
+    if (e == ERR_NONE) {
+        e = replace_sources(c, fs, base, has_later_snapshot, text);
     }
-    if (e == ERR_NONE && c->group_end - c->group > 1) {
-        /* Make the removal of the old segments durable before renaming the .swap file. On a file
-         * system without a journal, a crash could otherwise leave overlapping segments. */
-        e = env_fs_sync_dir(fs, c->path, text);
-    }
-    ERR_CHAIN(e, rename_all(c, fs, base, ".swap", "", text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
     c->swap_retried = e == ERR_NO_SPACE && c->swap_committed;
     RETURN_IF_ERROR(e);
     RELEASE_AND_NULL(env_file_unref, c->to);

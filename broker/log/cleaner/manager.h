@@ -1,4 +1,5 @@
-/* Chooses the log to compact (Kafka's LogCleanerManager) and drives the work from the event loop. */
+/* Chooses the log to compact (Kafka's LogCleanerManager) and drives the work from the event loop.
+ */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -44,11 +44,12 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
         mem_free(names.names[i - 1]);
     }
     mem_free(names.names);
-    if (e == ERR_NONE && in_use) {
-        e = env_fs_sync_dir(fs, path, text);
+    RETURN_IF_ERROR(e);
+    if (in_use) {
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, path, text));
     }
-    ERR_CHAIN(e, file_remove_in(fs, path, metadata, text));
-    return e == ERR_NONE ? env_fs_rmdir(fs, path, text) : e;
+    RETURN_IF_ERROR(file_remove_in(fs, path, metadata, text));
+    return env_fs_rmdir(fs, path, text);
 }
 
 static enum err remove_segment(struct env_fs *fs, const char *path, struct err_text *text)

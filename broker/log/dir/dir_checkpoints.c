@@ -127,8 +127,10 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     task->error = dir_checkpoint_write(fs, task->dir->path, t->lists, t->mask, &task->text);
-    ERR_CHAIN(task->error,
-              env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error =
+            env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
+    }
 }
 
 int64_t log_durable_start(const struct log *log)

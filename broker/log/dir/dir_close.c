@@ -26,35 +26,38 @@ static void close_release(struct task *task)
     env_file_unref(t->lock);
 }
 
+static enum err write_closing_files(struct close_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    if (t->lock != NULL) {
+        RETURN_IF_ERROR(sync_all(fs, t->lock, &task->text));
+    }
+    if (t->has_journal) {
+        RETURN_IF_ERROR(file_remove_in(fs, task->path, JOURNAL_FILE, &task->text));
+    }
+    RETURN_IF_ERROR(
+        dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
+    for (size_t at = 0; at < t->markers.size;) {
+        const char *path = (const char *)t->markers.data + at;
+        RETURN_IF_ERROR(file_remove(fs, path, &task->text));
+        at += strlen(path) + 1;
+    }
+    if (t->clean) {
+        RETURN_IF_ERROR(
+            file_replace_in(fs, task->dir->path, DIR_MANIFEST_FILE, &t->manifest, &task->text));
+        RETURN_IF_ERROR(file_remove_in(fs, task->dir->path, DIR_WRITE_FAILED_FILE, &task->text));
+        RETURN_IF_ERROR(file_remove_in(fs, task->dir->path, COMMIT_POINTS_FILE, &task->text));
+        LOCAL_BYTES(marker);
+        clean_shutdown_format(t->broker_epoch, &marker);
+        RETURN_IF_ERROR(file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text));
+    }
+    return ERR_NONE;
+}
+
 static void close_run(struct task *task, struct env_fs *fs)
 {
     struct close_task *t = CONTAINER_OF(task, struct close_task, task);
-    task->error = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
-    if (task->error == ERR_NONE && t->has_journal) {
-        task->error = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
-    }
-    ERR_CHAIN(task->error,
-              dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
-    for (size_t at = 0; task->error == ERR_NONE && at < t->markers.size;) {
-        const char *path = (const char *)t->markers.data + at;
-        task->error = file_remove(fs, path, &task->text);
-        at += strlen(path) + 1;
-    }
-    if (task->error == ERR_NONE && t->clean) {
-        task->error =
-            file_replace_in(fs, task->dir->path, DIR_MANIFEST_FILE, &t->manifest, &task->text);
-    }
-    if (task->error == ERR_NONE && t->clean) {
-        task->error = file_remove_in(fs, task->dir->path, DIR_WRITE_FAILED_FILE, &task->text);
-    }
-    if (task->error == ERR_NONE && t->clean) {
-        task->error = file_remove_in(fs, task->dir->path, COMMIT_POINTS_FILE, &task->text);
-    }
-    if (task->error == ERR_NONE && t->clean) {
-        LOCAL_BYTES(marker);
-        clean_shutdown_format(t->broker_epoch, &marker);
-        task->error = file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text);
-    }
+    task->error = write_closing_files(t, fs);
 }
 
 static void close_finished(struct task *task)

@@ -272,7 +272,8 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
     if (e == ERR_NONE && t->found.clean_shutdown) {
         read_manifest(t, fs);
     }
-    return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
+    RETURN_IF_ERROR(e);
+    return remnants_load(&t->remnants, fs, t->task.path, &t->task.text);
 }
 
 /* Reads the topic ids that neither the manifest nor a commit point has supplied. */
@@ -369,9 +370,10 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
         }
     }
     mem_free(all.items);
-    ERR_CHAIN(e, commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text));
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text));
     struct env_file *file = NULL;
-    ERR_CHAIN(e, commit_points_open(fs, t->task.path, &file, &t->task.text));
+    e = commit_points_open(fs, t->task.path, &file, &t->task.text);
     t->commits.file = file;
     return e;
 }
@@ -380,7 +382,9 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
     AUTO_FREE char *path = path_join(t->task.path, DIR_LOCK_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->lock, &t->task.text);
-    ERR_CHAIN(e, env_fs_lock(fs, t->lock, &t->task.text));
+    if (e == ERR_NONE) {
+        e = env_fs_lock(fs, t->lock, &t->task.text);
+    }
     if (e == ERR_IN_USE) {
         err_set(&t->task.text,
                 "another process uses log directory %s (it has locked %s): stop that process, or "
@@ -473,7 +477,9 @@ static void open_run(struct task *task, struct env_fs *fs)
     t->free_bytes = -1;
     t->total_bytes = -1;
     t->volume_id = env_fs_volume_id(fs, t->task.path);
-    ERR_CHAIN(e, env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text));
+    if (e == ERR_NONE) {
+        e = env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text);
+    }
     task->error = e;
 }
 

@@ -26,8 +26,8 @@ int64_t durability_marker_parse(const struct bytes *content)
 
 enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text)
 {
-    enum err e = file_remove_in(fs, dir_path, DIR_SYNCED_FILE, text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, dir_path, text) : e;
+    RETURN_IF_ERROR(file_remove_in(fs, dir_path, DIR_SYNCED_FILE, text));
+    return env_fs_sync_dir(fs, dir_path, text);
 }
 
 static void synced_run(struct task *task, struct env_fs *fs)

@@ -19,14 +19,13 @@ enum { DEFER_MAX_BYTES = 1 << 20 };
 
 static enum err save_each(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+    for (size_t i = 0; i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        e = partition_put_id_copy(item, fs, true, text);
-        ERR_CHAIN(
-            e, checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text));
+        RETURN_IF_ERROR(partition_put_id_copy(item, fs, true, text));
+        RETURN_IF_ERROR(
+            checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text));
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Runs one of the two passes that replace the leader-epoch-checkpoint files of many logs. The first
@@ -43,7 +42,8 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool commi
                    : checked_file_stage(fs, path, &item->content, false, text);
         e = e == ERR_NONE && !commit ? partition_put_id_copy(item, fs, false, text) : e;
     }
-    return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
+    RETURN_IF_ERROR(e);
+    return sync_all(fs, round->lock, text);
 }
 
 /* Removes the staged files when the disk is full, to leave as much space as possible for the
@@ -66,7 +66,9 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
         return save_each(round, fs, text);
     }
     enum err e = put_each(round, fs, false, text);
-    ERR_CHAIN(e, put_each(round, fs, true, text));
+    if (e == ERR_NONE) {
+        e = put_each(round, fs, true, text);
+    }
     if (e == ERR_NO_SPACE) {
         remove_temp_files(round, fs);
     }

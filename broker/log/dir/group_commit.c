@@ -70,15 +70,15 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
 
 static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    enum err e = segment_writes_run(round, fs, text);
-    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+    RETURN_IF_ERROR(segment_writes_run(round, fs, text));
+    for (size_t i = 0; i < round->item_count; i++) {
         if (round->items[i].journal_marker != 0) {
-            e = journal_create_marker(fs, round->items[i].path, &round->items[i].journal_marker,
-                                      text);
+            RETURN_IF_ERROR(journal_create_marker(fs, round->items[i].path,
+                                                  &round->items[i].journal_marker, text));
         }
     }
-    e = e == ERR_NONE ? sync_files(round, fs, text) : e;
-    return e == ERR_NONE ? write_commit_points(round, fs, text) : e;
+    RETURN_IF_ERROR(sync_files(round, fs, text));
+    return write_commit_points(round, fs, text);
 }
 
 static bool all_writes_succeeded(const struct sync_round *round)

@@ -96,14 +96,11 @@ static enum err write_gap_index(struct segment_write *write, struct env_fs *fs,
     return gap_writer_finish(&writer, fs, write->has_gaps, text);
 }
 
-static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
+static enum err write_and_relink(struct segment_write *write, struct env_fs *fs,
+                                 struct err_text *text)
 {
-    if (write->preallocate_bytes > 0) {
-        env_fs_will_write(fs, write->file, write->position, write->preallocate_bytes);
-    }
-    enum err e = ERR_NONE;
     struct list *node = write->batches.next;
-    while (e == ERR_NONE && node != &write->batches) {
+    while (node != &write->batches) {
         struct env_iov iov[BATCHES_PER_CALL];
         int count = 0;
         int64_t position = CONTAINER_OF(node, struct pending_batch, node)->position;
@@ -111,10 +108,18 @@ static enum err write_batches(struct segment_write *write, struct env_fs *fs, st
             const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
             iov[count++] = (struct env_iov){pending->buf->data + pending->at, pending->batch.size};
         }
-        e = env_fs_write(fs, write->file, iov, count, position, text);
+        RETURN_IF_ERROR(env_fs_write(fs, write->file, iov, count, position, text));
     }
     /* Records in a removed file would be acknowledged, and would vanish with the process. */
-    e = e == ERR_NONE ? env_fs_relink(fs, write->file, &write->was_relinked, text) : e;
+    return env_fs_relink(fs, write->file, &write->was_relinked, text);
+}
+
+static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
+{
+    if (write->preallocate_bytes > 0) {
+        env_fs_will_write(fs, write->file, write->position, write->preallocate_bytes);
+    }
+    enum err e = write_and_relink(write, fs, text);
     if (e == ERR_NO_SPACE) {
         /* Leave the space of the partial write to the metadata log. An error is harmless, because
          * the retry overwrites the same bytes. */
@@ -145,7 +150,9 @@ enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct 
         if (e == ERR_NONE && write->log_path != NULL) {
             e = write_gap_index(write, fs, text);
         }
-        ERR_CHAIN(e, write_batches(write, fs, text));
+        if (e == ERR_NONE) {
+            e = write_batches(write, fs, text);
+        }
         write->succeeded = e == ERR_NONE;
     }
     return e == ERR_NO_SPACE ? ERR_NONE : e;

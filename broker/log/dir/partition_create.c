@@ -42,12 +42,12 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
         return e;
     }
     AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
-    e = file_put(fs, path, item->content.data, item->content.size, sync, text);
-    ERR_CHAIN(e, partition_put_id_copy(item, fs, sync, text));
-    if (e == ERR_NONE && sync) {
-        e = env_fs_sync_dir(fs, item->path, text);
+    RETURN_IF_ERROR(file_put(fs, path, item->content.data, item->content.size, sync, text));
+    RETURN_IF_ERROR(partition_put_id_copy(item, fs, sync, text));
+    if (sync) {
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, item->path, text));
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Removes the partly created partition directories when the disk is full, to leave as much space as
@@ -75,11 +75,9 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     if (e == ERR_NO_SPACE) {
         remove_directories(round->items, attempted, fs);
     }
-    if (e == ERR_NONE) {
-        e = use_syncfs ? sync_all(fs, round->lock, text)
-                       : env_fs_sync_dir(fs, round->task.dir->path, text);
-    }
-    return e;
+    RETURN_IF_ERROR(e);
+    return use_syncfs ? sync_all(fs, round->lock, text)
+                      : env_fs_sync_dir(fs, round->task.dir->path, text);
 }
 
 static void reject_existing_directory(struct log *log)

@@ -97,7 +97,9 @@ static void write_run(struct task *task, struct env_fs *fs)
                                       "is incomplete");
         }
     }
-    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->path, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error = env_fs_sync_dir(fs, task->path, &task->text);
+    }
 }
 
 static void write_finished(struct task *task)
@@ -208,17 +210,21 @@ static void replay_producers(struct scan_task *t, struct env_fs *fs)
     producers_free(&producers);
 }
 
+static enum err open_and_scan(struct scan_task *t, struct env_fs *fs)
+{
+    LOCAL_FILE(file);
+    int64_t base_offset = t->summary.base_offset;
+    RETURN_IF_ERROR(derived_check_begin(&t->check, fs, t->task.path, base_offset, t->flushed,
+                                        t->start_offset, &t->task.text));
+    RETURN_IF_ERROR(segment_open_file(fs, t->task.path, base_offset, ".log", ENV_OPEN_READ, &file,
+                                      &t->task.text));
+    return scan_batches(t, fs, file);
+}
+
 static void scan_run(struct task *task, struct env_fs *fs)
 {
     struct scan_task *t = CONTAINER_OF(task, struct scan_task, task);
-    struct env_file *file = NULL;
-    int64_t base_offset = t->summary.base_offset;
-    enum err e = derived_check_begin(&t->check, fs, task->path, base_offset, t->flushed,
-                                     t->start_offset, &task->text);
-    ERR_CHAIN(e, segment_open_file(fs, task->path, base_offset, ".log", ENV_OPEN_READ, &file,
-                                   &task->text));
-    ERR_CHAIN(e, scan_batches(t, fs, file));
-    env_file_unref(file);
+    enum err e = open_and_scan(t, fs);
     if (e == ERR_NONE && !derived_check_end(&t->check)) {
         replay_producers(t, fs);
     }

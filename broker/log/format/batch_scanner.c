@@ -66,7 +66,8 @@ static enum err reject_header(struct batch_scanner *s, struct err_text *text)
     if (s->found_legacy) {
         err_set(text, LEGACY_MESSAGE_ERROR);
     }
-    return e == ERR_NONE ? ERR_CORRUPT : e;
+    RETURN_IF_ERROR(e);
+    return ERR_CORRUPT;
 }
 
 enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,

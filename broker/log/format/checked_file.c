@@ -90,7 +90,9 @@ enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *co
     bool copy_exists = false;
     content->size = 0;
     enum err e = read_if_present(fs, path, "", content, &exists, text);
-    ERR_CHAIN(e, read_if_present(fs, path, CHECKED_COPY_SUFFIX, &copy, &copy_exists, text));
+    if (e == ERR_NONE) {
+        e = read_if_present(fs, path, CHECKED_COPY_SUFFIX, &copy, &copy_exists, text);
+    }
     *state = compare(exists ? content : NULL, &copy);
     if (*state == CHECKED_DAMAGED || *state == CHECKED_MISSING) {
         content->size = 0;
@@ -145,8 +147,8 @@ enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct
 enum err checked_file_stage(struct env_fs *fs, const char *path, const struct bytes *content,
                             bool sync, struct err_text *text)
 {
-    enum err e = put(fs, path, STAGED_SUFFIX, content, sync, text);
-    return e == ERR_NONE ? put_copy(fs, path, STAGED_COPY_SUFFIX, content, sync, text) : e;
+    RETURN_IF_ERROR(put(fs, path, STAGED_SUFFIX, content, sync, text));
+    return put_copy(fs, path, STAGED_COPY_SUFFIX, content, sync, text);
 }
 
 static enum err change_suffix(struct env_fs *fs, const char *path, const char *from, const char *to,
@@ -159,8 +161,8 @@ static enum err change_suffix(struct env_fs *fs, const char *path, const char *f
 
 enum err checked_file_commit(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    enum err e = change_suffix(fs, path, STAGED_COPY_SUFFIX, CHECKED_COPY_SUFFIX, text);
-    return e == ERR_NONE ? change_suffix(fs, path, STAGED_SUFFIX, "", text) : e;
+    RETURN_IF_ERROR(change_suffix(fs, path, STAGED_COPY_SUFFIX, CHECKED_COPY_SUFFIX, text));
+    return change_suffix(fs, path, STAGED_SUFFIX, "", text);
 }
 
 void checked_file_unstage(struct env_fs *fs, const char *path)
@@ -177,11 +179,14 @@ enum err checked_file_replace(struct env_fs *fs, const char *dir_path, const cha
 {
     AUTO_FREE char *path = path_join(dir_path, name);
     enum err e = checked_file_stage(fs, path, content, true, text);
-    ERR_CHAIN(e, checked_file_commit(fs, path, text));
+    if (e == ERR_NONE) {
+        e = checked_file_commit(fs, path, text);
+    }
     if (e == ERR_NO_SPACE) {
         checked_file_unstage(fs, path);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, dir_path, text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_sync_dir(fs, dir_path, text);
 }
 
 enum err checked_file_repair(struct env_fs *fs, const char *dir_path, const char *name,

@@ -97,21 +97,26 @@ enum err commit_point_write(struct commit_point *point, struct env_fs *fs, struc
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
+static enum err append_and_sync(const struct commit_points *points, struct env_fs *fs,
+                                const char *dir_path, struct err_text *text)
+{
+    LOCAL_FILE(file);
+    int64_t size = 0;
+    AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text));
+    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
+    for (size_t i = 0; i < points->count; i++) {
+        struct commit_point point = points->items[i];
+        point.cell = (uint32_t)((size_t)size / CELL_BYTES + i);
+        RETURN_IF_ERROR(commit_point_write(&point, fs, file, text));
+    }
+    return env_fs_sync_data(fs, file, text);
+}
+
 enum err commit_points_append(const struct commit_points *points, struct env_fs *fs,
                               const char *dir_path, struct err_text *text)
 {
-    struct env_file *file = NULL;
-    int64_t size = 0;
-    AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
-    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
-    for (size_t i = 0; e == ERR_NONE && i < points->count; i++) {
-        struct commit_point point = points->items[i];
-        point.cell = (uint32_t)((size_t)size / CELL_BYTES + i);
-        e = commit_point_write(&point, fs, file, text);
-    }
-    ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
-    env_file_unref(file);
+    enum err e = append_and_sync(points, fs, dir_path, text);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 

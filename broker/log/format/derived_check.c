@@ -96,16 +96,18 @@ enum err derived_check_begin(struct derived_check *check, struct env_fs *fs, con
                                     .max_timestamp = -1,
                                     .awaited_offset = -1};
     enum err e = read_index(check, fs, log_path, DERIVED_INDEX, &check->index_missing, text);
-    ERR_CHAIN(
-        e, read_index(check, fs, log_path, DERIVED_TIME_INDEX, &check->time_index_missing, text));
+    if (e == ERR_NONE) {
+        e = read_index(check, fs, log_path, DERIVED_TIME_INDEX, &check->time_index_missing, text);
+    }
     /* An index that holds only padding decodes as one entry of zeros. */
     const struct segment_index *index = &check->index;
     check->next_offset_entry = index->offset_count == 1 && index->offsets[0].position == 0 &&
                                index->offsets[0].relative_offset == 0;
     check->next_time_entry = index->time_count == 1 && index->times[0].timestamp == 0 &&
                              index->times[0].relative_offset == 0;
-    ERR_CHAIN(e, read_txn_index(check, fs, log_path, text));
-    return e == ERR_NONE ? read_snapshot(check, fs, log_path, text) : e;
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(read_txn_index(check, fs, log_path, text));
+    return read_snapshot(check, fs, log_path, text);
 }
 
 /* An entry holds the position of a batch and the last offset of that or a later batch, because

@@ -37,25 +37,30 @@ static void check_batches(struct epoch_check *check, struct index_search *search
     batch_scanner_free(&scan);
 }
 
+static enum err open_and_check(struct epoch_check *check, int64_t base_offset, int64_t end_offset,
+                               struct index_search *search, struct err_text *text)
+{
+    RETURN_IF_ERROR(segment_open_file(check->fs, check->log_path, base_offset, ".log",
+                                      ENV_OPEN_READ, &search->file, text));
+    RETURN_IF_ERROR(env_fs_size(check->fs, search->file, &search->file_size, text));
+    int64_t first = base_offset > check->start_offset ? base_offset : check->start_offset;
+    check_batches(check, search, first, first);
+    check_batches(check, search, end_offset - 1, end_offset - 1);
+    for (size_t i = 0; i < check->epochs->count; i++) {
+        int64_t offset = check->epochs->entries[i].start_offset;
+        if (offset > base_offset && offset < end_offset) {
+            check_batches(check, search, offset - 1, offset);
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err check_segment(struct epoch_check *check, int64_t base_offset, int64_t end_offset,
                               struct err_text *text)
 {
     struct index_search search = {
         .fs = check->fs, .log_path = check->log_path, .base_offset = base_offset};
-    enum err e = segment_open_file(check->fs, check->log_path, base_offset, ".log", ENV_OPEN_READ,
-                                   &search.file, text);
-    ERR_CHAIN(e, env_fs_size(check->fs, search.file, &search.file_size, text));
-    if (e == ERR_NONE) {
-        int64_t first = base_offset > check->start_offset ? base_offset : check->start_offset;
-        check_batches(check, &search, first, first);
-        check_batches(check, &search, end_offset - 1, end_offset - 1);
-    }
-    for (size_t i = 0; e == ERR_NONE && i < check->epochs->count; i++) {
-        int64_t offset = check->epochs->entries[i].start_offset;
-        if (offset > base_offset && offset < end_offset) {
-            check_batches(check, &search, offset - 1, offset);
-        }
-    }
+    enum err e = open_and_check(check, base_offset, end_offset, &search, text);
     env_file_unref(search.file);
     return e;
 }

@@ -207,7 +207,9 @@ enum err gap_writer_finish(struct gap_writer *w, struct env_fs *fs, bool sync,
     end_entry(w, fs, INT64_MAX);
     flush(w, fs);
     enum err e = w->error;
-    ERR_CHAIN(e, env_fs_truncate(fs, w->file, w->position, &w->text));
+    if (e == ERR_NONE) {
+        e = env_fs_truncate(fs, w->file, w->position, &w->text);
+    }
     e = e == ERR_NONE && sync ? segment_sync(fs, w->file, &w->text) : e;
     if (e != ERR_NONE) {
         err_set(text, "%s", w->text.text);
@@ -229,7 +231,9 @@ enum err gap_index_sync(struct env_fs *fs, const char *log_path, int64_t base_of
     struct env_file *file = NULL;
     enum err e =
         segment_open_file(fs, log_path, base_offset, GAP_INDEX_SUFFIX, ENV_OPEN_WRITE, &file, text);
-    ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_data(fs, file, text);
+    }
     env_file_unref(file);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -239,15 +243,15 @@ enum err gap_index_install(struct env_fs *fs, const char *log_path, int64_t base
 {
     AUTO_FREE char *from = segment_path(log_path, base_offset, suffix);
     AUTO_FREE char *to = segment_path(log_path, base_offset, GAP_INDEX_SUFFIX);
-    enum err e = env_fs_rename(fs, from, to, text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
+    RETURN_IF_ERROR(env_fs_rename(fs, from, to, text));
+    return env_fs_sync_dir(fs, log_path, text);
 }
 
 static enum err remove_index(struct env_fs *fs, const char *log_path, int64_t base_offset,
                              struct err_text *text)
 {
-    enum err e = segment_remove_file(fs, log_path, base_offset, GAP_INDEX_SUFFIX, text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
+    RETURN_IF_ERROR(segment_remove_file(fs, log_path, base_offset, GAP_INDEX_SUFFIX, text));
+    return env_fs_sync_dir(fs, log_path, text);
 }
 
 enum err gap_index_truncate(struct env_fs *fs, const char *log_path, int64_t base_offset,

@@ -158,7 +158,9 @@ enum err index_decode(struct segment_index *index, const struct bytes *offsets,
     ASSERT(index->offset_count == 0 && index->time_count == 0);
     ASSERT(base_offset >= 0);
     enum err e = decode_offsets(index, offsets, log_size, text);
-    ERR_CHAIN(e, decode_times(index, times, text));
+    if (e == ERR_NONE) {
+        e = decode_times(index, times, text);
+    }
     if (e != ERR_NONE) {
         index_free(index);
     }

@@ -77,7 +77,9 @@ int64_t index_file_floor(struct index_search *search, int64_t offset)
     int64_t size = 0;
     enum err e = segment_open_file(search->fs, search->log_path, search->base_offset, ".index",
                                    ENV_OPEN_READ, &index, NULL);
-    ERR_CHAIN(e, env_fs_size(search->fs, index, &size, NULL));
+    if (e == ERR_NONE) {
+        e = env_fs_size(search->fs, index, &size, NULL);
+    }
     if ((e == ERR_NOT_FOUND && search->file_size > 0) || size % OFFSET_ENTRY_BYTES != 0) {
         search->found_mismatch = true;
     }
@@ -129,7 +131,9 @@ int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
     struct segment_index index = {0};
     enum err e = index_file_read(search->fs, search->log_path, search->base_offset, ".timeindex",
                                  &times, NULL);
-    ERR_CHAIN(e, index_decode(&index, &none, &times, search->base_offset, search->file_size, NULL));
+    if (e == ERR_NONE) {
+        e = index_decode(&index, &none, &times, search->base_offset, search->file_size, NULL);
+    }
     size_t count = index_count_times_below(&index, timestamp_ms);
     int64_t position = 0;
     if (e == ERR_CORRUPT || e == ERR_NOT_FOUND ||

@@ -24,8 +24,8 @@ enum err local_start_file_write(struct env_fs *fs, const char *log_path, int64_t
     enum err e = env_fs_replace(fs, path, words, sizeof words, text);
     if (e == ERR_NO_SPACE) {
         *offset = -1;
-        e = file_remove(fs, path, text);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, log_path, text));
+        RETURN_IF_ERROR(file_remove(fs, path, text));
+        e = env_fs_sync_dir(fs, log_path, text);
     }
     return e;
 }

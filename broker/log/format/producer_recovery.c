@@ -81,7 +81,9 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
     struct env_file *file = NULL;
     int64_t size = 0;
     enum err e = env_fs_open(fs, file_path, ENV_OPEN_READ, &file, text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, file, &size, text);
+    }
     if (e == ERR_NONE) {
         struct index_search search = {
             .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
@@ -101,7 +103,9 @@ enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const c
     LOCAL_BYTES(content);
     AUTO_FREE char *file_path = segment_path(path, offset, ".snapshot");
     enum err e = env_fs_read_file(fs, file_path, SNAPSHOT_LIMIT_BYTES, &content, text);
-    ERR_CHAIN(e, producers_restore(p, content.data, content.size, text));
+    if (e == ERR_NONE) {
+        e = producers_restore(p, content.data, content.size, text);
+    }
     return e == ERR_UNSUPPORTED || e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
@@ -298,7 +302,9 @@ static enum err remove_stale_txn_indexes(const struct replay_log *log, int64_t s
         if (txns_read(log->fs, log->path, base, end, &listed, &verified, NULL) != ERR_NONE ||
             listed.count > 0) {
             e = txns_write_or_remove(log->fs, log->path, base, &(struct bytes){0}, log->text);
-            ERR_CHAIN(e, env_fs_sync_dir(log->fs, log->path, log->text));
+            if (e == ERR_NONE) {
+                e = env_fs_sync_dir(log->fs, log->path, log->text);
+            }
         }
         txns_free(&listed);
     }

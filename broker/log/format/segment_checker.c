@@ -314,7 +314,9 @@ static enum err read_batch(struct segment_checker *c, struct scanned_batch *foun
         return ERR_FAIL(text, ERR_CORRUPT,
                         "the batch at position %" PRId64 " does not match its CRC", position);
     }
-    e = e == ERR_NONE ? batch_scanner_next(&c->scan, true, found, text) : e;
+    if (e == ERR_NONE) {
+        e = batch_scanner_next(&c->scan, true, found, text);
+    }
     c->read_failed = c->read_failed || e == ERR_IO;
     return c->scan.found_legacy ? ERR_UNSUPPORTED : e;
 }
@@ -324,7 +326,9 @@ enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_b
 {
     int64_t position = c->scan.at;
     enum err e = read_batch(c, found, text);
-    ERR_CHAIN(e, check_offsets(c, found, text));
+    if (e == ERR_NONE) {
+        e = check_offsets(c, found, text);
+    }
     if (e == ERR_NONE && !epoch_is_plausible(c, found)) {
         e = ERR_FAIL(text, ERR_CORRUPT,
                      "the batch at position %" PRId64 " (offset %" PRId64

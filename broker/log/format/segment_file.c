@@ -112,10 +112,8 @@ enum err segment_rebuild_gap_index(struct env_fs *fs, const struct segment_conte
     gap_writer_add(&writer, fs, context->end_offset, context->end_offset);
     segment_checker_free(&checker);
     env_file_unref(file);
-    e = gap_writer_finish(&writer, fs, true, text);
-    return e == ERR_NONE
-               ? gap_index_install(fs, path, context->base_offset, GAP_INDEX_STAGED_SUFFIX, text)
-               : e;
+    RETURN_IF_ERROR(gap_writer_finish(&writer, fs, true, text));
+    return gap_index_install(fs, path, context->base_offset, GAP_INDEX_STAGED_SUFFIX, text);
 }
 
 struct listing {
@@ -200,8 +198,8 @@ enum err file_remove(struct env_fs *fs, const char *path, struct err_text *text)
 enum err segment_remove_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                 struct err_text *text)
 {
-    enum err e = segment_remove_file(fs, dir_path, base_offset, ".index", text);
-    return e == ERR_NONE ? segment_remove_file(fs, dir_path, base_offset, ".timeindex", text) : e;
+    RETURN_IF_ERROR(segment_remove_file(fs, dir_path, base_offset, ".index", text));
+    return segment_remove_file(fs, dir_path, base_offset, ".timeindex", text);
 }
 
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,

@@ -116,13 +116,17 @@ enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
     bool has_index = false;
     bool has_checksum = false;
     enum err e = read_file(fs, log_path, base_offset, ".txnindex", &content, &has_index, text);
-    ERR_CHAIN(e, read_file(fs, log_path, base_offset, ".txnsum", &stored, &has_checksum, text));
+    if (e == ERR_NONE) {
+        e = read_file(fs, log_path, base_offset, ".txnsum", &stored, &has_checksum, text);
+    }
     format_checksum(&content, &computed);
     if (e == ERR_NONE && has_checksum &&
         (stored.size != computed.size || memcmp(stored.data, computed.data, stored.size) != 0)) {
         e = ERR_FAIL(text, ERR_CORRUPT, "the transaction index does not match its checksum");
     }
-    ERR_CHAIN(e, txns_decode(content.data, content.size, below, out, text));
+    if (e == ERR_NONE) {
+        e = txns_decode(content.data, content.size, below, out, text);
+    }
     *verified = e == ERR_NONE && has_index == has_checksum;
     return e;
 }
@@ -152,6 +156,6 @@ enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t b
     if (content->size > 0) {
         return txns_write(fs, log_path, base_offset, content, text);
     }
-    enum err e = segment_remove_file(fs, log_path, base_offset, ".txnindex", text);
-    return e == ERR_NONE ? segment_remove_file(fs, log_path, base_offset, ".txnsum", text) : e;
+    RETURN_IF_ERROR(segment_remove_file(fs, log_path, base_offset, ".txnindex", text));
+    return segment_remove_file(fs, log_path, base_offset, ".txnsum", text);
 }

@@ -65,18 +65,26 @@ static enum err write_headers(struct env_fs *fs, struct env_file *file,
 /* Blocks from fallocate would not do: the first write to each changes the file's metadata. */
 static enum err fill_file(struct create_task *t, struct env_fs *fs, const char *path)
 {
-    struct env_file *file = NULL;
+    LOCAL_FILE(file);
     int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE | ENV_OPEN_SYNC_WRITES;
-    enum err e = env_fs_open(fs, path, flags, &file, &t->task.text);
+    RETURN_IF_ERROR(env_fs_open(fs, path, flags, &file, &t->task.text));
     AUTO_FREE uint8_t *zeros = mem_zalloc(FILL_BYTES);
-    for (int64_t at = 0; e == ERR_NONE && at < t->size; at += FILL_BYTES) {
+    for (int64_t at = 0; at < t->size; at += FILL_BYTES) {
         struct env_iov iov = {zeros,
                               t->size - at < FILL_BYTES ? (size_t)(t->size - at) : FILL_BYTES};
-        e = env_fs_write(fs, file, &iov, 1, at, &t->task.text);
+        RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, at, &t->task.text));
     }
-    ERR_CHAIN(e, write_headers(fs, file, &t->header, &t->task.text));
-    env_file_unref(file);
-    return e;
+    return write_headers(fs, file, &t->header, &t->task.text);
+}
+
+static enum err install_file(struct create_task *t, struct env_fs *fs, const char *staged,
+                             const char *path)
+{
+    struct task *task = &t->task;
+    RETURN_IF_ERROR(fill_file(t, fs, staged));
+    RETURN_IF_ERROR(env_fs_rename(fs, staged, path, &task->text));
+    RETURN_IF_ERROR(env_fs_sync_dir(fs, task->path, &task->text));
+    return env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &t->file, &task->text);
 }
 
 static void create_run(struct task *task, struct env_fs *fs)
@@ -84,12 +92,7 @@ static void create_run(struct task *task, struct env_fs *fs)
     struct create_task *t = CONTAINER_OF(task, struct create_task, task);
     AUTO_FREE char *staged = path_join(task->path, JOURNAL_STAGED_FILE);
     AUTO_FREE char *path = path_join(task->path, JOURNAL_FILE);
-    enum err e = fill_file(t, fs, staged);
-    ERR_CHAIN(e, env_fs_rename(fs, staged, path, &task->text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
-    if (e == ERR_NONE) {
-        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &t->file, &task->text);
-    }
+    enum err e = install_file(t, fs, staged, path);
     if (e == ERR_NO_SPACE) {
         /* A file that remains has no entries, and the next start removes it. */
         (void)file_remove(fs, staged, NULL);
@@ -202,12 +205,11 @@ static enum err sync_segments(struct checkpoint_task *t, struct env_fs *fs)
 /* The kernel reports a write error once per open file, so the commits' handle is not used. */
 static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
 {
-    struct env_file *file = NULL;
+    LOCAL_FILE(file);
     AUTO_FREE char *path = path_join(t->task.path, JOURNAL_FILE);
-    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &file, &t->task.text);
-    ERR_CHAIN(e, write_headers(fs, file, &t->header, &t->task.text));
-    env_file_unref(file);
-    return e;
+    RETURN_IF_ERROR(
+        env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &file, &t->task.text));
+    return write_headers(fs, file, &t->header, &t->task.text);
 }
 
 /* The commit points replace the released entries as evidence of how far the logs are durable. */
@@ -222,19 +224,24 @@ static enum err write_points(struct checkpoint_task *t, struct env_fs *fs)
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
+static enum err write_checkpoint(struct checkpoint_task *t, struct env_fs *fs)
+{
+    RETURN_IF_ERROR(restore_markers(t, fs));
+    RETURN_IF_ERROR(sync_segments(t, fs));
+    RETURN_IF_ERROR(write_points(t, fs));
+    if (!t->removes_file) {
+        RETURN_IF_ERROR(update_headers(t, fs));
+    } else {
+        RETURN_IF_ERROR(file_remove_in(fs, t->task.path, JOURNAL_FILE, &t->task.text));
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, t->task.path, &t->task.text));
+    }
+    return ERR_NONE;
+}
+
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    enum err e = restore_markers(t, fs);
-    ERR_CHAIN(e, sync_segments(t, fs));
-    ERR_CHAIN(e, write_points(t, fs));
-    if (e == ERR_NONE && !t->removes_file) {
-        e = update_headers(t, fs);
-    } else if (e == ERR_NONE) {
-        e = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
-    }
-    task->error = e;
+    task->error = write_checkpoint(t, fs);
 }
 
 void journal_remove_log(struct log *log)

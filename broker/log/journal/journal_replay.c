@@ -130,7 +130,9 @@ static enum err write_entries(struct journal_replay *replay, struct segment_entr
         int64_t missing_bytes = 0;
         const struct env_iov iov = {extent.data.data, extent.data.size};
         e = compare_extent(&extent, fs, file, &missing_bytes, text);
-        ERR_CHAIN(e, env_fs_write(fs, file, &iov, 1, extent.position, text));
+        if (e == ERR_NONE) {
+            e = env_fs_write(fs, file, &iov, 1, extent.position, text);
+        }
         restored_bytes += e == ERR_NONE ? missing_bytes : 0;
         bytes_free(&extent.data);
     }
@@ -146,13 +148,16 @@ static enum err replay_segment(struct journal_replay *replay, struct segment_ent
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
     enum err e = journal_check_marker(fs, path, first->marker, text);
-    ERR_CHAIN(e,
-              segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text));
+    if (e == ERR_NONE) {
+        e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
+    }
     mem_free(path);
     if (e == ERR_NOT_FOUND) {
         return ERR_NONE; /* Retention has deleted the segment, or else recovery reports the loss. */
     }
-    ERR_CHAIN(e, write_entries(replay, entries, fs, file, text));
+    if (e == ERR_NONE) {
+        e = write_entries(replay, entries, fs, file, text);
+    }
     if (e == ERR_STALE) {
         if (replay->skipped_segments++ == 0) {
             snprintf(replay->skipped_partition, LOG_NAME_MAX, "%s", first->partition);
@@ -190,7 +195,9 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     /* The segments are synced first, because the journal's last commit may never have become
      * durable. */
     e = e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
-    ERR_CHAIN(e, commit_points_append(&points, fs, replay->dir_path, text));
+    if (e == ERR_NONE) {
+        e = commit_points_append(&points, fs, replay->dir_path, text);
+    }
     mem_free(points.items);
     return e;
 }
@@ -209,7 +216,9 @@ static enum err read_by_block(struct journal_replay *replay, struct env_fs *fs, 
     int64_t size = 0;
     int64_t unreadable = 0;
     enum err e = env_fs_open(fs, path, ENV_OPEN_READ | ENV_OPEN_DIRECT, &file, text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, file, &size, text);
+    }
     for (int64_t at = 0; e == ERR_NONE && at < size && at < JOURNAL_MAX_BYTES;
          at += ENV_BLOCK_BYTES) {
         size_t got = 0;
@@ -223,6 +232,22 @@ static enum err read_by_block(struct journal_replay *replay, struct env_fs *fs, 
     }
     env_file_unref(file);
     return e;
+}
+
+static enum err replay_and_remove(struct journal_replay *replay, struct env_fs *fs,
+                                  struct journal_content *content, const char *path,
+                                  struct err_text *text)
+{
+    if (content->count > 0) {
+        RETURN_IF_ERROR(replay_content(replay, content, fs, text));
+    }
+    if (!is_complete(replay)) {
+        /* The journal is the only evidence of the loss, and the broker may stop again before it has
+         * told the controller. */
+        RETURN_IF_ERROR(durability_marker_remove(fs, replay->dir_path, text));
+    }
+    RETURN_IF_ERROR(file_remove(fs, path, text));
+    return env_fs_sync_dir(fs, replay->dir_path, text);
 }
 
 enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, struct err_text *text)
@@ -239,14 +264,9 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
         err_set(text, "a later version of barnabasd wrote %s", path);
     }
     replay->damaged = replay->damaged || content.damaged;
-    e = e == ERR_NONE && content.count > 0 ? replay_content(replay, &content, fs, text) : e;
-    if (e == ERR_NONE && !is_complete(replay)) {
-        /* The journal is the only evidence of the loss, and the broker may stop again before it has
-         * told the controller. */
-        e = durability_marker_remove(fs, replay->dir_path, text);
+    if (e == ERR_NONE) {
+        e = replay_and_remove(replay, fs, &content, path, text);
     }
-    ERR_CHAIN(e, file_remove(fs, path, text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, replay->dir_path, text));
     if (e != ERR_NONE) {
         err_wrap(text, "cannot replay " JOURNAL_FILE "; correct the cause, or remove it and "
                        ".barnabas-synced and lose the last records");

@@ -41,26 +41,33 @@ static void flush_release(struct task *task)
     bytes_free(&t->epochs);
 }
 
+static enum err flush_files(struct flush_task *t, struct env_fs *fs)
+{
+    for (size_t i = 0; i < t->file_count; i++) {
+        struct flush_file *file = &t->files[i];
+        if (file->file != NULL) {
+            RETURN_IF_ERROR(segment_sync(fs, file->file, &t->task.text));
+        }
+        RETURN_IF_ERROR(segment_write_indexes(fs, t->task.path, file->base_offset, &file->index,
+                                              t->sync, &t->task.text));
+        RETURN_IF_ERROR(
+            txns_write(fs, t->task.path, file->base_offset, &file->txns, &t->task.text));
+    }
+    if (t->writes_snapshot) {
+        RETURN_IF_ERROR(producer_table_write(&t->producers, fs, t->task.path, t->end_offset,
+                                             t->sync, &t->task.text));
+    }
+    if (t->epochs.size > 0) {
+        RETURN_IF_ERROR(checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
+                                             &t->task.text));
+    }
+    return ERR_NONE;
+}
+
 static void flush_run(struct task *task, struct env_fs *fs)
 {
     struct flush_task *t = CONTAINER_OF(task, struct flush_task, task);
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
-        struct flush_file *file = &t->files[i];
-        if (file->file != NULL) {
-            e = segment_sync(fs, file->file, &task->text);
-        }
-        ERR_CHAIN(e, segment_write_indexes(fs, t->task.path, file->base_offset, &file->index,
-                                           t->sync, &task->text));
-        ERR_CHAIN(e, txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text));
-    }
-    if (e == ERR_NONE && t->writes_snapshot) {
-        e = producer_table_write(&t->producers, fs, task->path, t->end_offset, t->sync,
-                                 &task->text);
-    }
-    if (e == ERR_NONE && t->epochs.size > 0) {
-        e = checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs, &task->text);
-    }
+    enum err e = flush_files(t, fs);
     task->error =
         e == ERR_NONE && (t->sync || t->names) ? env_fs_sync_dir(fs, t->task.path, &task->text) : e;
 }
@@ -232,7 +239,9 @@ static void delete_run(struct task *task, struct env_fs *fs)
         }
         t->renamed = task->error == ERR_NONE;
     }
-    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->dir->path, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
+    }
 }
 
 static void delete_finished(struct task *task)

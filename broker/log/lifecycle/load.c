@@ -270,8 +270,8 @@ enum err load_remove_leading_indexes(struct load *load, struct env_fs *fs)
     if (load->base_count == 0 || load->lowest_index >= load->bases[0]) {
         return ERR_NONE;
     }
-    enum err e = env_fs_list(fs, load->task.path, on_leading_index, load, &load->task.text);
-    return e == ERR_NONE ? remove_leftovers(load, fs) : e;
+    RETURN_IF_ERROR(env_fs_list(fs, load->task.path, on_leading_index, load, &load->task.text));
+    return remove_leftovers(load, fs);
 }
 
 /* Only the end offset of a .swap file matters here. Other damage is found when it is read. */
@@ -287,12 +287,31 @@ static enum err install_swap_gap_index(struct load *load, struct env_fs *fs, con
     int64_t base = 0;
     (void)segment_name_parse(name, ".log.swap", &base);
     enum err e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-    ERR_CHAIN(e, gap_index_install(fs, load->task.path, base, GAP_INDEX_CLEANED_SUFFIX,
-                                   &load->task.text));
+    if (e == ERR_NONE) {
+        e = gap_index_install(fs, load->task.path, base, GAP_INDEX_CLEANED_SUFFIX,
+                              &load->task.text);
+    }
     if (e == ERR_NO_SPACE) {
         e = segment_remove_file(fs, load->task.path, base, GAP_INDEX_SUFFIX, &load->task.text);
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static enum err replace_covered_segments(struct load *load, struct env_fs *fs, int64_t base,
+                                         const char *from, int64_t end)
+{
+    AUTO_FREE char *to = segment_path(load->task.path, base, ".log");
+    for (size_t i = 0; i < load->base_count; i++) {
+        /* The segment with the same base offset is removed even if the .swap file is empty, so that
+         * its stale indexes are not reused. */
+        if (load->bases[i] == base || (load->bases[i] > base && load->bases[i] < end)) {
+            RETURN_IF_ERROR(load_remove_segment(load, fs, load->bases[i], load->bases[i] == base));
+        }
+    }
+    /* The removals must be durable before the rename, or segments could overlap. */
+    RETURN_IF_ERROR(env_fs_sync_dir(fs, load->task.path, &load->task.text));
+    RETURN_IF_ERROR(env_fs_rename(fs, from, to, &load->task.text));
+    return env_fs_sync_dir(fs, load->task.path, &load->task.text);
 }
 
 /* Completes an interrupted compaction: the .swap file replaces every segment that it covers. */
@@ -302,12 +321,13 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     bool named = segment_name_parse(name, ".log.swap", &base);
     ASSERT(named);
     AUTO_FREE char *from = path_join(load->task.path, name);
-    AUTO_FREE char *to = segment_path(load->task.path, base, ".log");
     struct env_file *file = NULL;
     struct segment_summary summary = {.base_offset = base};
     int64_t size = 0;
     enum err e = env_fs_open(fs, from, ENV_OPEN_READ, &file, &load->task.text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, &load->task.text));
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, file, &size, &load->task.text);
+    }
     if (e == ERR_NONE) {
         struct segment_scan_options options = {
             .context = {.log_path = load->task.path, .base_offset = base, .end_offset = INT64_MAX},
@@ -318,19 +338,9 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     /* The last segments that it covers may have no record left. */
     int64_t end = gap_index_skip(fs, load->task.path, base, summary.end_offset);
     end = end < 0 ? summary.end_offset : end - base > INT32_MAX ? base + INT32_MAX : end;
-    for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
-        /* The segment with the same base offset is removed even if the .swap file is empty, so that
-         * its stale indexes are not reused. */
-        if (load->bases[i] == base || (load->bases[i] > base && load->bases[i] < end)) {
-            e = load_remove_segment(load, fs, load->bases[i], load->bases[i] == base);
-        }
-    }
     if (e == ERR_NONE) {
-        /* The removals must be durable before the rename, or segments could overlap. */
-        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+        e = replace_covered_segments(load, fs, base, from, end);
     }
-    ERR_CHAIN(e, env_fs_rename(fs, from, to, &load->task.text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
     index_free(&summary.index);
     env_file_unref(file);
     return e;
@@ -369,19 +379,25 @@ static void keep_commit_marker(struct load *load)
 
 static enum err clean_up_directory(struct load *load, struct env_fs *fs)
 {
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
-        e = install_swap_gap_index(load, fs, load->swaps[i]);
+    for (size_t i = 0; i < load->swap_count; i++) {
+        RETURN_IF_ERROR(install_swap_gap_index(load, fs, load->swaps[i]));
     }
-    ERR_CHAIN(e, remove_leftovers(load, fs));
-    for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
-        e = finish_swap(load, fs, load->swaps[i]);
+    RETURN_IF_ERROR(remove_leftovers(load, fs));
+    for (size_t i = 0; i < load->swap_count; i++) {
+        RETURN_IF_ERROR(finish_swap(load, fs, load->swaps[i]));
     }
-    if (e == ERR_NONE && load->swap_count > 0) {
-        e = list_names(load, fs);
+    if (load->swap_count > 0) {
+        enum err e = list_names(load, fs);
         keep_commit_marker(load);
+        RETURN_IF_ERROR(e);
     }
-    return e == ERR_NONE ? remove_orphaned_checksums(load, fs) : e;
+    return remove_orphaned_checksums(load, fs);
+}
+
+static enum err prepare_existing_directory(struct load *load, struct env_fs *fs)
+{
+    RETURN_IF_ERROR(check_metadata(load, fs));
+    return clean_up_directory(load, fs);
 }
 
 void load_run(struct task *task, struct env_fs *fs)
@@ -403,8 +419,7 @@ void load_run(struct task *task, struct env_fs *fs)
             e = init_directory(load, fs);
         }
     } else if (e == ERR_NONE) {
-        e = check_metadata(load, fs);
-        ERR_CHAIN(e, clean_up_directory(load, fs));
+        e = prepare_existing_directory(load, fs);
     }
     if (load->found_local_start_file) {
         load->saved_local_start = local_start_file_read(fs, load->task.path);
@@ -412,6 +427,8 @@ void load_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && load->found_removal_file) {
         e = removal_read(fs, load->task.path, &load->removal, &task->text);
     }
-    ERR_CHAIN(e, load_segments(load, fs));
+    if (e == ERR_NONE) {
+        e = load_segments(load, fs);
+    }
     task->error = e;
 }

@@ -16,16 +16,17 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
 {
     LOCAL_BYTES(offsets);
     LOCAL_BYTES(times);
-    enum err e = index_file_read(fs, load->task.path, base, ".index", &offsets, &load->task.text);
-    ERR_CHAIN(e,
-              index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text));
-    ERR_CHAIN(e, index_decode(index, &offsets, &times, base, size, &load->task.text));
-    if (e == ERR_NONE && size > 0 && index->time_count == 0) {
+    RETURN_IF_ERROR(
+        index_file_read(fs, load->task.path, base, ".index", &offsets, &load->task.text));
+    RETURN_IF_ERROR(
+        index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text));
+    RETURN_IF_ERROR(index_decode(index, &offsets, &times, base, size, &load->task.text));
+    if (size > 0 && index->time_count == 0) {
         /* The segment has data but its time index is empty. Report the index as missing, so that
          * the caller rebuilds it. */
-        e = ERR_NOT_FOUND;
+        return ERR_NOT_FOUND;
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Returns ERR_CORRUPT unless the batches from scan->at on include those that the last entries of
@@ -376,6 +377,14 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
     return e;
 }
 
+static enum err write_snapshot_files(struct load *load, struct env_fs *fs, struct bytes *content)
+{
+    AUTO_FREE char *path = segment_path(load->task.path, load->opened.end_offset, ".snapshot");
+    RETURN_IF_ERROR(save_txns(load, fs));
+    RETURN_IF_ERROR(file_put(fs, path, content->data, content->size, true, &load->task.text));
+    return env_fs_sync_dir(fs, load->task.path, &load->task.text);
+}
+
 enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full)
 {
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
@@ -385,11 +394,8 @@ enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_fu
         return ERR_NONE;
     }
     LOCAL_BYTES(content);
-    AUTO_FREE char *path = segment_path(load->task.path, load->opened.end_offset, ".snapshot");
     producers_snapshot(&load->producers, &content);
-    enum err e = save_txns(load, fs);
-    ERR_CHAIN(e, file_put(fs, path, content.data, content.size, true, &load->task.text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
+    enum err e = write_snapshot_files(load, fs, &content);
     *disk_full = e == ERR_NO_SPACE;
     return *disk_full ? ERR_NONE : e;
 }

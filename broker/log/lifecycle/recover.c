@@ -223,18 +223,15 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
 static enum err rewrite_file(struct env_fs *fs, struct env_file *file, int64_t size,
                              struct err_text *text)
 {
-    enum err e = ERR_NONE;
     size_t got = 0;
     AUTO_FREE uint8_t *part = mem_alloc(REWRITE_CHUNK_BYTES);
-    for (int64_t at = 0; e == ERR_NONE && at < size; at += (int64_t)got) {
+    for (int64_t at = 0; at < size; at += (int64_t)got) {
         size_t wanted = size - at < REWRITE_CHUNK_BYTES ? (size_t)(size - at) : REWRITE_CHUNK_BYTES;
-        e = env_fs_read(fs, file, part, wanted, at, &got, text);
+        RETURN_IF_ERROR(env_fs_read(fs, file, part, wanted, at, &got, text));
         struct env_iov iov = {.data = part, .size = got};
-        if (e == ERR_NONE) {
-            e = got > 0 ? env_fs_write(fs, file, &iov, 1, at, text) : ERR_IO;
-        }
+        RETURN_IF_ERROR(got > 0 ? env_fs_write(fs, file, &iov, 1, at, text) : ERR_IO);
     }
-    return e;
+    return ERR_NONE;
 }
 
 static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
@@ -250,7 +247,9 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
         }
         env_file_unref(file);
         e = segment_remove_files(fs, load->task.path, load->bases[i - 1], 0, &load->task.text);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
+        if (e == ERR_NONE) {
+            e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+        }
     }
     load->base_count = keep;
     return e;
@@ -315,7 +314,9 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     *intact = true;
     enum err e = segment_open_file(fs, load->task.path, base, ".log", ENV_OPEN_WRITE, &file,
                                    &load->task.text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, &load->task.text));
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, file, &size, &load->task.text);
+    }
     if (e == ERR_NONE && check && load->is_metadata_log) {
         e = metadata_headers_restore(fs, file, base, size, &load->restored_headers,
                                      &load->task.text);
@@ -323,7 +324,9 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     bool rebuild_index = check || is_marked(load, base);
     if (e == ERR_NONE && !rebuild_index) {
         enum err loaded = load_index(load, fs, base, size, &summary->index);
-        ERR_CHAIN(loaded, load_summary_from_index(load, fs, file, size, summary));
+        if (loaded == ERR_NONE) {
+            loaded = load_summary_from_index(load, fs, file, size, summary);
+        }
         rebuild_index = loaded != ERR_NONE;
         bool is_damaged = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT ||
                           loaded == ERR_UNSUPPORTED || (loaded == ERR_IO && load->keeps_damage);
@@ -396,14 +399,17 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         e = check_overlap(load, i, i <= check_from);
         if (e == ERR_NONE && i > check_from && load_has_lost_tail(load, i)) {
             e = check_gap(load, i);
-            return e == ERR_NONE ? remove_after(load, fs, i) : e;
+            RETURN_IF_ERROR(e);
+            return remove_after(load, fs, i);
         }
         if (e == ERR_NONE && i >= check_from && load->task.dir->shutting_down) {
             err_set(&load->task.text, "the broker is shutting down");
             /* The broker is shutting down. Abandon the recovery; the next start repeats it. */
             e = ERR_CANCELLED;
         }
-        ERR_CHAIN(e, load_segment(load, fs, i, i >= check_from, &intact));
+        if (e == ERR_NONE) {
+            e = load_segment(load, fs, i, i >= check_from, &intact);
+        }
         if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
             e = remove_after(load, fs, i + 1);
         }
@@ -454,7 +460,9 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &load->task.text);
         env_file_unref(file);
     }
-    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    }
     *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
         segment_summary_empty(load->start_offset);
     return e;
@@ -519,6 +527,13 @@ static void save_epochs(struct load *load)
     load->saved_epochs_end = end > 0 ? end : load->recovery_point;
 }
 
+static enum err reconcile_indexes(struct load *load, struct env_fs *fs)
+{
+    RETURN_IF_ERROR(load_remove_orphaned_indexes(load, fs));
+    RETURN_IF_ERROR(load_remove_leading_indexes(load, fs));
+    return load_active_index(load, fs);
+}
+
 enum err load_segments(struct load *load, struct env_fs *fs)
 {
     /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
@@ -541,13 +556,13 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = load_each(load, fs, check_from);
     }
     if (e == ERR_NONE && !from_manifest) {
-        e = load_remove_orphaned_indexes(load, fs);
-        ERR_CHAIN(e, load_remove_leading_indexes(load, fs));
-        ERR_CHAIN(e, load_active_index(load, fs));
+        e = reconcile_indexes(load, fs);
     }
     size_t count = load->segment_count;
     load->opened.end_offset = count == 0 ? 0 : load->segments[count - 1].end_offset;
-    ERR_CHAIN(e, check_end(load));
+    if (e == ERR_NONE) {
+        e = check_end(load);
+    }
     if (e == ERR_NONE && load->start_offset > load->opened.end_offset) {
         e = restart_at_log_start(load, fs);
         load->opened.end_offset = load->start_offset;
@@ -567,13 +582,13 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = load_producers(load, fs, load->opened.end_offset);
     }
     bytes_free(&as_read);
-    ERR_CHAIN(e, drop_below_start(load, fs));
-    ERR_CHAIN(e, load_gap_indexes(load, fs, from_manifest));
-    if (e == ERR_NONE && !load->clean && !load->opened.created &&
-        !load_names_are_synced(load, fs)) {
-        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(drop_below_start(load, fs));
+    RETURN_IF_ERROR(load_gap_indexes(load, fs, from_manifest));
+    if (!load->clean && !load->opened.created && !load_names_are_synced(load, fs)) {
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, load->task.path, &load->task.text));
     }
-    return e;
+    return ERR_NONE;
 }
 
 enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,

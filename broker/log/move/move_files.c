@@ -154,36 +154,46 @@ static enum err write_epochs(struct move_files *files, struct env_fs *fs, struct
     return checked_file_replace(fs, files->future, EPOCH_CHECKPOINT_FILE, &files->epochs, text);
 }
 
+static enum err copy_next_batches(struct move_files *files, struct env_fs *fs,
+                                  struct err_text *text)
+{
+    LOCAL_BYTES(batches);
+    RETURN_IF_ERROR(from_source(files, read_batches(files, fs, &batches, text)));
+    RETURN_IF_ERROR(check_free_space(files, fs, batches.size, text));
+    return write_batches(files, fs, &batches, text);
+}
+
 enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
     struct segment_copy *segment = &files->segment;
-    LOCAL_BYTES(batches);
-    enum err e = from_source(files, read_batches(files, fs, &batches, text));
-    ERR_CHAIN(e, check_free_space(files, fs, batches.size, text));
-    ERR_CHAIN(e, write_batches(files, fs, &batches, text));
+    enum err e = copy_next_batches(files, fs, text);
     segment->complete = files->segment_flushed && segment->bytes == files->segment_bytes;
-    if (e == ERR_NONE && segment->complete) {
-        e = copy_companions(files, fs, segment->base_offset, text);
-        ERR_CHAIN(e, write_epochs(files, fs, text));
+    RETURN_IF_ERROR(e);
+    if (segment->complete) {
+        RETURN_IF_ERROR(copy_companions(files, fs, segment->base_offset, text));
+        RETURN_IF_ERROR(write_epochs(files, fs, text));
     }
-    return e;
+    return ERR_NONE;
 }
 
 enum err move_copy_set_aside(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
     enum err e = check_free_space(files, fs, 0, text);
-    ERR_CHAIN(e, set_aside_copy(fs, files->source, files->future, &files->max_bytes, text));
+    if (e == ERR_NONE) {
+        e = set_aside_copy(fs, files->source, files->future, &files->max_bytes, text);
+    }
     if (e == ERR_CORRUPT) {
         err_wrap(text, "cannot copy the discarded or skipped records; remove the unreadable file");
         return from_source(files, ERR_IO);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_sync_dir(fs, files->future, text);
 }
 
 enum err move_remove_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
-    enum err e = segment_remove_files(fs, files->future, files->segment.base_offset, 0, text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
+    RETURN_IF_ERROR(segment_remove_files(fs, files->future, files->segment.base_offset, 0, text));
+    return env_fs_sync_dir(fs, files->future, text);
 }
 
 enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
@@ -210,7 +220,8 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
         e = copy_file(files, fs, path_join(files->source, names[i]),
                       path_join(files->future, names[i]), text);
     }
-    return e == ERR_NONE ? write_epochs(files, fs, text) : e;
+    RETURN_IF_ERROR(e);
+    return write_epochs(files, fs, text);
 }
 
 /* Renames the copy back or removes it, because the source is too full even for a rename. */
@@ -220,9 +231,12 @@ static enum err revert_target(struct move_files *files, struct env_fs *fs, struc
     if (e == ERR_NO_SPACE) {
         e = dir_remove_tree(fs, files->target, true, text);
     }
-    ERR_CHAIN(e, env_fs_sync_dir(fs, files->destination_dir, text));
+    if (e == ERR_NONE) {
+        e = env_fs_sync_dir(fs, files->destination_dir, text);
+    }
     files->target_exists = e != ERR_NONE;
-    return e == ERR_NONE ? from_source(files, ERR_NO_SPACE) : e;
+    RETURN_IF_ERROR(e);
+    return from_source(files, ERR_NO_SPACE);
 }
 
 /* A crash between the renames leaves two equal logs. In the opposite order it would leave none, and
@@ -231,8 +245,8 @@ enum err move_rename_directories(struct move_files *files, struct env_fs *fs, st
 {
     enum err e = env_fs_rename(fs, files->future, files->target, text);
     files->target_exists = e != ERR_NO_SPACE;
-    ERR_CHAIN(e, env_fs_sync_dir(fs, files->destination_dir, text));
     RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(env_fs_sync_dir(fs, files->destination_dir, text));
     e = env_fs_rename(fs, files->source, files->retired, text);
     if (e == ERR_NO_SPACE) {
         return revert_target(files, fs, text);

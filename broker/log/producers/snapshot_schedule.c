@@ -129,7 +129,9 @@ static void snapshot_run(struct task *task, struct env_fs *fs)
 {
     struct snapshot_task *t = CONTAINER_OF(task, struct snapshot_task, task);
     task->error = producer_table_write(t->producers, fs, task->path, t->offset, true, &task->text);
-    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->path, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error = env_fs_sync_dir(fs, task->path, &task->text);
+    }
 }
 
 static void snapshot_finished(struct task *task)

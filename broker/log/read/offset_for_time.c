@@ -272,7 +272,9 @@ static void lookup_finished(struct task *task)
     if (t->index_mismatch) {
         log_rebuild_derived_files(log, t->base_offset);
     }
-    ERR_CHAIN(task->error, check_passed_damage(log, t));
+    if (task->error == ERR_NONE) {
+        task->error = check_passed_damage(log, t);
+    }
     if (task->error == ERR_BUSY) {
         lookup->awaits_repair = true;
         dispatch(log, lookup, -1);

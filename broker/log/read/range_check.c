@@ -42,7 +42,9 @@ static enum err recheck_file_range(struct env_fs *fs, struct env_send_part *part
         struct scanned_batch found;
         in_window = scan.at < until;
         e = batch_scanner_next(&scan, in_window, &found, text);
-        ERR_CHAIN(e, check_offsets(&bounds, &found.batch, scan.at == end, text));
+        if (e == ERR_NONE) {
+            e = check_offsets(&bounds, &found.batch, scan.at == end, text);
+        }
         if (e == ERR_NONE && scan.at <= from) {
             part->at = scan.at;
             part->size = (uint32_t)(end - scan.at);

@@ -156,7 +156,9 @@ static void read_run(struct task *task, struct env_fs *fs)
                     (long long)t->base_offset);
             e = ERR_CORRUPT;
         }
-        ERR_CHAIN(e, log_check_copy(t->bytes, t->offset, t->next_offset, &task->text));
+        if (e == ERR_NONE) {
+            e = log_check_copy(t->bytes, t->offset, t->next_offset, &task->text);
+        }
     }
     if (e == ERR_NONE && t->view.needs_filter) {
         consumer_view_filter(&t->view, &t->bytes, t->read_limit_offset);

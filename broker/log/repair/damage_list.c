@@ -444,7 +444,9 @@ static void marker_run(struct task *task, struct env_fs *fs)
     struct marker_task *t = CONTAINER_OF(task, struct marker_task, task);
     AUTO_FREE char *path = segment_path(task->path, t->base_offset, DAMAGE_MARKER_SUFFIX);
     task->error = file_put(fs, path, NULL, 0, false, &task->text);
-    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->path, &task->text));
+    if (task->error == ERR_NONE) {
+        task->error = env_fs_sync_dir(fs, task->path, &task->text);
+    }
 }
 
 static void marker_finished(struct task *task)

@@ -74,22 +74,28 @@ static enum err open_source(struct source *source, const char *log_path, struct 
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
+static enum err copy_damaged_bytes(const struct damage_entry *entry, struct env_fs *fs,
+                                   const char *log_path, struct source *from, struct err_text *text)
+{
+    LOCAL_FILE(to);
+    const struct log_damage *range = &entry->range;
+    RETURN_IF_ERROR(open_source(from, log_path, text));
+    RETURN_IF_ERROR(segment_open_file(fs, log_path, range->first_offset, SKIPPED_SUFFIX,
+                                      ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to,
+                                      text));
+    RETURN_IF_ERROR(copy_bytes(from, range->position, to, 0, range->size, text));
+    return segment_sync(fs, to, text);
+}
+
 enum err patch_save_damaged_bytes(const struct damage_entry *entry,
                                   const struct segment_reader *reader, struct env_fs *fs,
                                   const char *log_path, struct err_text *text)
 {
-    const struct log_damage *range = &entry->range;
     struct source from = {.fs = fs, .reader = reader};
-    struct env_file *to = NULL;
-    enum err e = open_source(&from, log_path, text);
-    ERR_CHAIN(e,
-              segment_open_file(fs, log_path, range->first_offset, SKIPPED_SUFFIX,
-                                ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to, text));
-    ERR_CHAIN(e, copy_bytes(&from, range->position, to, 0, range->size, text));
-    ERR_CHAIN(e, segment_sync(fs, to, text));
+    enum err e = copy_damaged_bytes(entry, fs, log_path, &from, text);
     env_file_unref(from.file);
-    env_file_unref(to);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_sync_dir(fs, log_path, text);
 }
 
 /* The open file may be growing, so its size is read first. */
@@ -100,22 +106,30 @@ bool patch_file_is_unlinked(const struct segment_reader *reader, struct env_file
     int64_t open_size = 0;
     int64_t named_size = -1;
     enum err e = env_fs_size(fs, open_file, &open_size, NULL);
-    ERR_CHAIN(e, open_source(&named, reader->log_path, NULL));
+    if (e == ERR_NONE) {
+        e = open_source(&named, reader->log_path, NULL);
+    }
     e = named.file != NULL ? env_fs_size(fs, named.file, &named_size, NULL) : e;
     env_file_unref(named.file);
     return e == ERR_NONE && named_size < open_size;
 }
 
+static enum err copy_open_file(const struct segment_reader *reader, struct env_file *open_file,
+                               struct env_fs *fs, struct err_text *text)
+{
+    LOCAL_FILE(to);
+    RETURN_IF_ERROR(segment_open_file(fs, reader->log_path, reader->context.base_offset, ".log",
+                                      ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text));
+    RETURN_IF_ERROR(
+        copy_bytes(&(struct source){fs, open_file, reader}, 0, to, 0, reader->size, text));
+    return segment_sync(fs, to, text);
+}
+
 enum err patch_restore_file(const struct segment_reader *reader, struct env_file *open_file,
                             struct env_fs *fs, struct err_text *text)
 {
-    struct env_file *to = NULL;
-    enum err e = segment_open_file(fs, reader->log_path, reader->context.base_offset, ".log",
-                                   ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
-    ERR_CHAIN(e, copy_bytes(&(struct source){fs, open_file, reader}, 0, to, 0, reader->size, text));
-    ERR_CHAIN(e, segment_sync(fs, to, text));
-    env_file_unref(to);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, reader->log_path, text) : e;
+    RETURN_IF_ERROR(copy_open_file(reader, open_file, fs, text));
+    return env_fs_sync_dir(fs, reader->log_path, text);
 }
 
 /* The kernel has to read a page before it can change a part of it. An unreadable page at either end
@@ -139,26 +153,24 @@ static enum err write_in_place(const struct patch *patch, const struct log_damag
                                const struct placement *placement, int64_t file_size,
                                struct env_fs *fs, const char *log_path, struct err_text *text)
 {
-    struct env_file *file = NULL;
+    LOCAL_FILE(file);
     int64_t size = 0;
     int64_t end = file_size + placement->shift_bytes;
-    enum err e = segment_open_file(fs, log_path, range->segment_base_offset, ".log",
-                                   ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
-    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
-    if (e == ERR_NONE && size < end) {
+    RETURN_IF_ERROR(segment_open_file(fs, log_path, range->segment_base_offset, ".log",
+                                      ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text));
+    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
+    if (size < end) {
         /* A file that ended after some of the batches would look complete after a crash. */
-        e = write_bytes(fs, file, "", 1, end - 1, text);
-        ERR_CHAIN(e, segment_sync(fs, file, text));
-        ERR_CHAIN(e, env_fs_sync_dir(fs, log_path, text));
+        RETURN_IF_ERROR(write_bytes(fs, file, "", 1, end - 1, text));
+        RETURN_IF_ERROR(segment_sync(fs, file, text));
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, log_path, text));
     }
     int64_t patch_end = placement->position + (int64_t)patch->batches.size;
-    ERR_CHAIN(e, clear_if_unreadable(fs, file, placement->position, range, text));
-    ERR_CHAIN(e, clear_if_unreadable(fs, file, patch_end - 1, range, text));
-    ERR_CHAIN(e, write_bytes(fs, file, patch->batches.data, patch->batches.size,
-                             placement->position, text));
-    ERR_CHAIN(e, segment_sync(fs, file, text));
-    env_file_unref(file);
-    return e;
+    RETURN_IF_ERROR(clear_if_unreadable(fs, file, placement->position, range, text));
+    RETURN_IF_ERROR(clear_if_unreadable(fs, file, patch_end - 1, range, text));
+    RETURN_IF_ERROR(
+        write_bytes(fs, file, patch->batches.data, patch->batches.size, placement->position, text));
+    return segment_sync(fs, file, text);
 }
 
 /* What remains of the damaged range becomes zeros. */
@@ -180,6 +192,16 @@ static enum err write_copy(const struct patch *patch, const struct log_damage *r
     return segment_sync(from->fs, to, text);
 }
 
+static enum err install_copy(struct env_fs *fs, const char *log_path,
+                             const struct log_damage *range, const char *copy_path,
+                             struct err_text *text)
+{
+    AUTO_FREE char *path = segment_path(log_path, range->segment_base_offset, ".log");
+    RETURN_IF_ERROR(segment_remove_indexes(fs, log_path, range->segment_base_offset, text));
+    RETURN_IF_ERROR(env_fs_sync_dir(fs, log_path, text));
+    return env_fs_rename(fs, copy_path, path, text);
+}
+
 enum err patch_write(const struct patch *patch, const struct damage_entry *entry,
                      const struct placement *placement, const struct segment_reader *reader,
                      struct env_fs *fs, const char *log_path, struct err_text *text)
@@ -191,16 +213,19 @@ enum err patch_write(const struct patch *patch, const struct damage_entry *entry
     struct source from = {.fs = fs, .reader = reader};
     struct env_file *to = NULL;
     AUTO_FREE char *copy_path = segment_path(log_path, range->segment_base_offset, ".log.cleaned");
-    AUTO_FREE char *path = segment_path(log_path, range->segment_base_offset, ".log");
     enum err e = open_source(&from, log_path, text);
-    ERR_CHAIN(e, env_fs_open(fs, copy_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE,
-                             &to, text));
-    ERR_CHAIN(e, write_copy(patch, range, placement, &from, to, text));
+    if (e == ERR_NONE) {
+        e = env_fs_open(fs, copy_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to,
+                        text);
+    }
+    if (e == ERR_NONE) {
+        e = write_copy(patch, range, placement, &from, to, text);
+    }
     env_file_unref(from.file);
     env_file_unref(to);
-    ERR_CHAIN(e, segment_remove_indexes(fs, log_path, range->segment_base_offset, text));
-    ERR_CHAIN(e, env_fs_sync_dir(fs, log_path, text));
-    ERR_CHAIN(e, env_fs_rename(fs, copy_path, path, text));
+    if (e == ERR_NONE) {
+        e = install_copy(fs, log_path, range, copy_path, text);
+    }
     if (e != ERR_NONE) {
         (void)file_remove(fs, copy_path, NULL);
     } else if (env_fs_sync_dir(fs, log_path, text) != ERR_NONE) {

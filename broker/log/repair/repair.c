@@ -63,8 +63,10 @@ static enum err rebuild_indexes(struct repair_task *t, struct env_fs *fs)
     options.context.ignores_epochs = true; /* The patch may complete the leader epoch cache. */
     enum err e = segment_open_file(fs, t->task.path, base_offset, ".log", ENV_OPEN_READ, &file,
                                    &t->task.text);
-    ERR_CHAIN(e, segment_scan(fs, file, t->reader.size + t->placement.shift_bytes, &options,
-                              &t->summary, &t->task.text));
+    if (e == ERR_NONE) {
+        e = segment_scan(fs, file, t->reader.size + t->placement.shift_bytes, &options, &t->summary,
+                         &t->task.text);
+    }
     env_file_unref(file);
     if (e == ERR_NONE) {
         index_add_time(&t->summary.index, base_offset, t->summary.max_timestamp,
@@ -75,13 +77,39 @@ static enum err rebuild_indexes(struct repair_task *t, struct env_fs *fs)
     if (e == ERR_NO_SPACE) { /* Missing indexes are rebuilt later; incomplete ones are not. */
         e = segment_remove_indexes(fs, t->task.path, base_offset, &t->task.text);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_sync_dir(fs, t->task.path, &t->task.text);
+}
+
+static enum err write_repair(struct repair_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    const struct log_damage *range = &t->entry.range;
+    if (t->source == SOURCE_SKIP) {
+        RETURN_IF_ERROR(
+            patch_save_damaged_bytes(&t->entry, &t->reader, fs, task->path, &task->text));
+    }
+    if (t->removes_snapshots) {
+        RETURN_IF_ERROR(
+            producers_remove_snapshots_above(fs, task->path, range->first_offset, &task->text));
+    }
+    if (t->reindexes && t->placement.in_place) {
+        RETURN_IF_ERROR(
+            segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text));
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, task->path, &task->text));
+    }
+    if (t->source != SOURCE_LOCAL) {
+        RETURN_IF_ERROR(gap_index_patch(
+            fs, task->path, range->segment_base_offset, t->patch.first_offset, t->patch.next_offset,
+            &t->patch.batches, !t->is_flushed, !t->reader.context.is_uncompacted, &task->text));
+    }
+    return patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
+                       &task->text);
 }
 
 static void repair_run(struct task *task, struct env_fs *fs)
 {
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
-    const struct log_damage *range = &t->entry.range;
     enum err e = ERR_NONE;
     if (t->open_file != NULL && patch_file_is_unlinked(&t->reader, t->open_file, fs)) {
         t->entry.unlinked = true;
@@ -90,23 +118,9 @@ static void repair_run(struct task *task, struct env_fs *fs)
                 ? patch_restore_file(&t->reader, t->open_file, fs, &task->text)
                 : ERR_BUSY;
     }
-    if (e == ERR_NONE && t->source == SOURCE_SKIP) {
-        e = patch_save_damaged_bytes(&t->entry, &t->reader, fs, task->path, &task->text);
+    if (e == ERR_NONE) {
+        e = write_repair(t, fs);
     }
-    if (e == ERR_NONE && t->removes_snapshots) {
-        e = producers_remove_snapshots_above(fs, task->path, range->first_offset, &task->text);
-    }
-    if (e == ERR_NONE && t->reindexes && t->placement.in_place) {
-        e = segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
-    }
-    if (e == ERR_NONE && t->source != SOURCE_LOCAL) {
-        e = gap_index_patch(fs, task->path, range->segment_base_offset, t->patch.first_offset,
-                            t->patch.next_offset, &t->patch.batches, !t->is_flushed,
-                            !t->reader.context.is_uncompacted, &task->text);
-    }
-    ERR_CHAIN(e, patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
-                             &task->text));
     t->written = e == ERR_NONE;
     task->error = t->written && t->reindexes ? rebuild_indexes(t, fs) : e;
     if (t->written && task->error == ERR_NOT_FOUND) {

@@ -112,7 +112,8 @@ static enum err resume(struct segment_scrub *scrub, struct segment_reader *reade
     segment_reader_start(reader, fs, *file, scrub->previous_position);
     e = next_batch(scrub, reader, text);
     scrub->restarts += reader->checker.scan.at != scrub->position;
-    return e == ERR_NONE ? next_batch(scrub, reader, text) : e;
+    RETURN_IF_ERROR(e);
+    return next_batch(scrub, reader, text);
 }
 
 enum err segment_scrub_step(struct segment_scrub *scrub, struct segment_reader *reader,

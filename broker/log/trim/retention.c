@@ -47,17 +47,16 @@ static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_
 
 static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
 {
-    enum err e = ERR_NONE;
     if (!t->checkpointed) {
         /* A segment that reappears after a crash is served again. It must then have its .txnindex,
          * and the later segments, or recovery would treat the gap after it as data loss. */
-        e = rename_to_deleted(t, fs, base_offset, ".log");
-        ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &t->task.text));
+        RETURN_IF_ERROR(rename_to_deleted(t, fs, base_offset, ".log"));
+        RETURN_IF_ERROR(env_fs_sync_dir(fs, t->task.path, &t->task.text));
     }
-    for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
-        e = rename_to_deleted(t, fs, base_offset, segment_file_kinds[i].suffix);
+    for (size_t i = 0; i < segment_file_kind_count; i++) {
+        RETURN_IF_ERROR(rename_to_deleted(t, fs, base_offset, segment_file_kinds[i].suffix));
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Any replica may have to export the remaining segments, each with the producer state at its end.
@@ -89,7 +88,9 @@ static void drop_run(struct task *task, struct env_fs *fs)
         e = segment_open_file(fs, t->task.path, t->next_base, ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
         env_file_unref(file);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &task->text));
+        if (e == ERR_NONE) {
+            e = env_fs_sync_dir(fs, t->task.path, &task->text);
+        }
     }
     e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
     if (e == ERR_NONE && t->saved_start >= 0) {

@@ -53,7 +53,9 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
     AUTO_FREE uint8_t *block = mem_alloc(COPY_BYTES);
     struct env_iov iov = {.data = block, .size = COPY_BYTES};
     e = env_fs_open(fs, to_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
-    ERR_CHAIN(e, env_fs_size(fs, to, &at, text));
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, to, &at, text);
+    }
     while (e == ERR_NONE && iov.size == COPY_BYTES && *budget_bytes > 0) {
         size_t wanted = *budget_bytes < COPY_BYTES ? (size_t)*budget_bytes : COPY_BYTES;
         if (env_fs_read(fs, from, block, wanted, position + at, &iov.size, text) != ERR_NONE) {
@@ -124,7 +126,9 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
     if (file.created_ms < 0) {
         struct env_file *opened = NULL;
         e = env_fs_open(fs, path, ENV_OPEN_READ, &opened, &t->task.text);
-        ERR_CHAIN(e, env_fs_modified(fs, opened, &file.created_ms, &t->task.text));
+        if (e == ERR_NONE) {
+            e = env_fs_modified(fs, opened, &file.created_ms, &t->task.text);
+        }
         env_file_unref(opened);
         file.largest_timestamp_ms = file.created_ms;
     } else if (t->is_purged && file.created_ms < t->now_ms) {

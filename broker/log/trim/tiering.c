@@ -161,7 +161,9 @@ static void export_run(struct task *task, struct env_fs *fs)
         e = producers_restore(&t->producers, t->base_snapshot.data, t->base_snapshot.size,
                               &result->text);
     }
-    ERR_CHAIN(e, build_indexes(t, fs));
+    if (e == ERR_NONE) {
+        e = build_indexes(t, fs);
+    }
     if (e == ERR_NONE && t->base_snapshot.size > 0) {
         result->txn_index.size = 0;
         txns_encode(&t->producers.aborted, result->base_offset, result->end_offset,
@@ -333,7 +335,9 @@ enum err log_remote_state_parse(struct log_remote_state *state,
         e = ERR_FAIL(text, ERR_CORRUPT, "the leader epoch checkpoint has no epoch for offset %lld",
                      (long long)state->end_offset - 1);
     }
-    ERR_CHAIN(e, check_snapshot(state, text));
+    if (e == ERR_NONE) {
+        e = check_snapshot(state, text);
+    }
     return e == ERR_NONE ? e : ERR_CORRUPT;
 }
 

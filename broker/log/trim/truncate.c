@@ -97,13 +97,13 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, size_
     /* The name of the future active segment records the log end offset, so its file is emptied
      * instead. remove_snapshots() handles the producer snapshots. */
     bool stays_active = base_offset == t->summary.base_offset && t->snapshot == NULL;
-    enum err e = segment_remove_files(fs, t->task.path, base_offset,
-                                      SEGMENT_SNAPSHOT | SEGMENT_RECORDS, &t->task.text);
-    ERR_CHAIN(e, keep_records(t, fs, t->kept_count + index, base_offset, 0, !stays_active));
-    if (e == ERR_NONE && !stays_active) {
-        e = segment_remove_file(fs, t->task.path, base_offset, ".log", &t->task.text);
+    RETURN_IF_ERROR(segment_remove_files(fs, t->task.path, base_offset,
+                                         SEGMENT_SNAPSHOT | SEGMENT_RECORDS, &t->task.text));
+    RETURN_IF_ERROR(keep_records(t, fs, t->kept_count + index, base_offset, 0, !stays_active));
+    if (!stays_active) {
+        RETURN_IF_ERROR(segment_remove_file(fs, t->task.path, base_offset, ".log", &t->task.text));
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    return env_fs_sync_dir(fs, t->task.path, &t->task.text);
 }
 
 /* Damage that reaches the truncation offset stays, so that the log still ends at that offset. */
@@ -144,18 +144,19 @@ static enum err scan_segment(struct truncate_task *t, struct env_fs *fs)
 static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
 {
     int64_t size = 0;
-    enum err e = env_fs_size(fs, t->file, &size, &t->task.text);
-    if (e == ERR_NONE && t->keep && t->set_aside != NULL && t->summary.size < t->reader.size) {
+    RETURN_IF_ERROR(env_fs_size(fs, t->file, &size, &t->task.text));
+    if (t->keep && t->set_aside != NULL && t->summary.size < t->reader.size) {
         t->set_aside[t->kept_count - 1].first_offset = t->summary.end_offset;
-        e = keep_records(t, fs, t->kept_count - 1, t->summary.base_offset, t->summary.size, false);
+        RETURN_IF_ERROR(
+            keep_records(t, fs, t->kept_count - 1, t->summary.base_offset, t->summary.size, false));
     }
-    if (e == ERR_NONE && t->summary.size < size) {
-        e = env_fs_truncate(fs, t->file, t->summary.size, &t->task.text);
+    if (t->summary.size < size) {
+        RETURN_IF_ERROR(env_fs_truncate(fs, t->file, t->summary.size, &t->task.text));
     }
-    ERR_CHAIN(e, segment_sync(fs, t->file, &t->task.text));
-    ERR_CHAIN(e, gap_index_truncate(fs, t->task.path, t->summary.base_offset, t->summary.end_offset,
-                                    &t->task.text));
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    RETURN_IF_ERROR(segment_sync(fs, t->file, &t->task.text));
+    RETURN_IF_ERROR(gap_index_truncate(fs, t->task.path, t->summary.base_offset,
+                                       t->summary.end_offset, &t->task.text));
+    return env_fs_sync_dir(fs, t->task.path, &t->task.text);
 }
 
 static void on_snapshot(void *ctx, const char *name, bool is_dir)
@@ -173,7 +174,8 @@ static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs, int
 {
     enum err e = producers_remove_snapshots_above(fs, t->task.path, above, &t->task.text);
     t->best_snapshot = -1;
-    return e == ERR_NONE ? env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text);
 }
 
 /* Truncates the transaction index. An index that its checksum does not confirm is left as it is,
@@ -212,28 +214,26 @@ static enum err save_replayed_txns(struct truncate_task *t, struct env_fs *fs, i
  * its old size, the file ends in zeros, which the replay recognizes as damage. */
 static enum err restore_file_sizes(struct truncate_task *t, struct env_fs *fs)
 {
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < t->kept_count; i++) {
-        struct env_file *file = NULL;
+    for (size_t i = 0; i < t->kept_count; i++) {
+        LOCAL_FILE(file);
         int64_t expected = i + 1 < t->kept_count ? t->kept_sizes[i] : t->summary.size;
         int64_t size = 0;
         if (expected == 0) {
             continue;
         }
-        e = segment_open_file(fs, t->task.path, t->kept_bases[i], ".log",
-                              ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &t->task.text);
-        ERR_CHAIN(e, env_fs_size(fs, file, &size, &t->task.text));
-        if (e == ERR_NONE && size == 0) { /* Its .txnindex may be gone too. */
-            e = remove_snapshots(t, fs, t->kept_bases[i]);
+        RETURN_IF_ERROR(segment_open_file(fs, t->task.path, t->kept_bases[i], ".log",
+                                          ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &t->task.text));
+        RETURN_IF_ERROR(env_fs_size(fs, file, &size, &t->task.text));
+        if (size == 0) { /* Its .txnindex may be gone too. */
+            RETURN_IF_ERROR(remove_snapshots(t, fs, t->kept_bases[i]));
         }
-        if (e == ERR_NONE && size < expected) {
-            e = env_fs_write(fs, file, &(struct env_iov){(const uint8_t *)"", 1}, 1, expected - 1,
-                             &t->task.text);
-            ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &t->task.text));
+        if (size < expected) {
+            RETURN_IF_ERROR(env_fs_write(fs, file, &(struct env_iov){(const uint8_t *)"", 1}, 1,
+                                         expected - 1, &t->task.text));
+            RETURN_IF_ERROR(env_fs_sync_dir(fs, t->task.path, &t->task.text));
         }
-        env_file_unref(file);
     }
-    return e;
+    return ERR_NONE;
 }
 
 static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
@@ -250,13 +250,12 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
         best = -1; /* Without a snapshot, the whole log is replayed. */
         e = ERR_NONE;
     }
-    if (e == ERR_NONE) {
-        e = producers_rebuild(&t->producers, fs, t->task.path, best,
-                              t->kept_count > 0 ? t->kept_bases : &first,
-                              t->kept_count > 0 ? t->kept_count : 1, t->txns, t->log_start_offset,
-                              t->start_offset, t->offset, NULL, &t->task.text);
-    }
-    return e == ERR_NONE && t->saves_txns ? save_replayed_txns(t, fs, best) : e;
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(producers_rebuild(
+        &t->producers, fs, t->task.path, best, t->kept_count > 0 ? t->kept_bases : &first,
+        t->kept_count > 0 ? t->kept_count : 1, t->txns, t->log_start_offset, t->start_offset,
+        t->offset, NULL, &t->task.text));
+    return t->saves_txns ? save_replayed_txns(t, fs, best) : ERR_NONE;
 }
 
 /* Replaces the files that describe the records before the first segment. In a tiered log, nothing
@@ -269,9 +268,18 @@ static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
         e = env_fs_replace(fs, path, t->snapshot->data, t->snapshot->size, &t->task.text);
         t->best_snapshot = t->offset;
     }
-    return e == ERR_NONE ? checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
-                                                &t->task.text)
-                         : e;
+    RETURN_IF_ERROR(e);
+    return checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs, &t->task.text);
+}
+
+static enum err write_new_marker(struct truncate_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    struct env_file *file = task->dir->commits.file;
+    RETURN_IF_ERROR(journal_create_marker(fs, task->path, &t->point.marker, &task->text));
+    RETURN_IF_ERROR(env_fs_sync_dir(fs, task->path, &task->text));
+    RETURN_IF_ERROR(commit_point_write(&t->point, fs, file, &task->text));
+    return env_fs_sync_data(fs, file, &task->text);
 }
 
 /* A backup of the partition from before the truncation must not match later journal entries, and
@@ -285,50 +293,74 @@ static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
         t->point.epoch_end = 0;
     }
     if (t->point.marker != 0) {
-        struct env_file *file = task->dir->commits.file;
-        e = journal_create_marker(fs, task->path, &t->point.marker, &task->text);
-        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
-        ERR_CHAIN(e, commit_point_write(&t->point, fs, file, &task->text));
-        ERR_CHAIN(e, env_fs_sync_data(fs, file, &task->text));
+        e = write_new_marker(t, fs);
         e = e == ERR_NO_SPACE ? ERR_NONE : e;
     }
-    ERR_CHAIN(e, journal_remove_marker(fs, task->path, t->journal_marker, &task->text));
+    if (e == ERR_NONE) {
+        e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
+    }
     t->has_replaced_marker = e == ERR_NONE && (t->journal_marker != 0 || t->point.marker != 0);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    RETURN_IF_ERROR(e);
+    return env_fs_sync_dir(fs, task->path, &task->text);
+}
+
+static enum err remove_snapshots_and_segments(struct truncate_task *t, struct env_fs *fs)
+{
+    /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
+     * that lists truncated batches, and a producer that resent them would have them dropped as
+     * duplicates. The first segment keeps its snapshot for as long as it exists. */
+    int64_t first_base = t->base_count > 0 ? t->bases[0] : -1;
+    RETURN_IF_ERROR(remove_snapshots(t, fs, t->fully ? first_base : t->offset));
+    for (size_t i = t->base_count; i > 0; i--) {
+        RETURN_IF_ERROR(remove_segment(t, fs, i - 1));
+    }
+    return ERR_NONE;
+}
+
+static enum err truncate_active_files(struct truncate_task *t, struct env_fs *fs)
+{
+    if (t->keep) {
+        RETURN_IF_ERROR(
+            segment_remove_indexes(fs, t->task.path, t->summary.base_offset, &t->task.text));
+    }
+    if (t->keep && t->txns) {
+        RETURN_IF_ERROR(truncate_txn_index(t, fs));
+    }
+    if (!t->keep) {
+        RETURN_IF_ERROR(scan_segment(t, fs));
+    }
+    if (t->exists) {
+        RETURN_IF_ERROR(truncate_segment(t, fs));
+    }
+    return ERR_NONE;
+}
+
+static enum err truncate_files(struct truncate_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    if (t->keep) {
+        RETURN_IF_ERROR(scan_segment(t, fs));
+    }
+    if (t->fully) {
+        RETURN_IF_ERROR(file_remove_in(fs, task->path, LOCAL_START_FILE, &task->text));
+    }
+    RETURN_IF_ERROR(replace_marker(t, fs));
+    RETURN_IF_ERROR(remove_snapshots_and_segments(t, fs));
+    if (t->fully) {
+        RETURN_IF_ERROR(write_initial_state(t, fs));
+    }
+    RETURN_IF_ERROR(truncate_active_files(t, fs));
+    if (t->rebuild_producers) {
+        RETURN_IF_ERROR(restore_file_sizes(t, fs));
+        RETURN_IF_ERROR(rebuild_producers(t, fs));
+    }
+    return ERR_NONE;
 }
 
 static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
-    enum err e = t->keep ? scan_segment(t, fs) : ERR_NONE;
-    if (e == ERR_NONE && t->fully) {
-        e = file_remove_in(fs, task->path, LOCAL_START_FILE, &task->text);
-    }
-    ERR_CHAIN(e, replace_marker(t, fs));
-    /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
-     * that lists truncated batches, and a producer that resent them would have them dropped as
-     * duplicates. The first segment keeps its snapshot for as long as it exists. */
-    int64_t first_base = t->base_count > 0 ? t->bases[0] : -1;
-    e = e == ERR_NONE ? remove_snapshots(t, fs, t->fully ? first_base : t->offset) : e;
-    for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
-        e = remove_segment(t, fs, i - 1);
-    }
-    e = e == ERR_NONE && t->fully ? write_initial_state(t, fs) : e;
-    if (e == ERR_NONE && t->keep) {
-        e = segment_remove_indexes(fs, t->task.path, t->summary.base_offset, &task->text);
-    }
-    if (e == ERR_NONE && t->keep && t->txns) {
-        e = truncate_txn_index(t, fs);
-    }
-    e = e == ERR_NONE && !t->keep ? scan_segment(t, fs) : e;
-    if (e == ERR_NONE && t->exists) {
-        e = truncate_segment(t, fs);
-    }
-    if (e == ERR_NONE && t->rebuild_producers) {
-        e = restore_file_sizes(t, fs);
-        ERR_CHAIN(e, rebuild_producers(t, fs));
-    }
-    task->error = e;
+    task->error = truncate_files(t, fs);
 }
 
 static void replay_deferred(struct log *log)

@@ -251,8 +251,10 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
             e = ERR_NONE;
             break;
         }
-        ERR_CHAIN(e, check_follower_batch(log, buf->data + at, &batch, log->assigned,
-                                          at < verified_end, text));
+        if (e == ERR_NONE) {
+            e = check_follower_batch(log, buf->data + at, &batch, log->assigned, at < verified_end,
+                                     text);
+        }
         if (e == ERR_NONE) {
             if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
                 batch.max_timestamp < env_wall_ms(log->env)) {

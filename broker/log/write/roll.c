@@ -20,25 +20,30 @@ static void roll_release(struct task *task)
     bytes_free(&t->txns);
 }
 
+static enum err write_rolled_files(struct roll_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    if (t->file == NULL) {
+        RETURN_IF_ERROR(segment_open_file(fs, task->path, t->base_offset, ".log",
+                                          ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->file, &task->text));
+    }
+    RETURN_IF_ERROR(segment_sync(fs, t->file, &task->text));
+    /* A gap index without gaps has not been synced yet. */
+    RETURN_IF_ERROR(gap_index_sync(fs, task->path, t->base_offset, &task->text));
+    RETURN_IF_ERROR(txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text));
+    if (t->producers != NULL) {
+        RETURN_IF_ERROR(
+            producer_table_write(t->producers, fs, task->path, t->end_offset, true, &task->text));
+    }
+    RETURN_IF_ERROR(
+        segment_write_indexes(fs, t->task.path, t->base_offset, &t->index, true, &task->text));
+    return env_fs_sync_dir(fs, t->task.path, &task->text);
+}
+
 static void roll_run(struct task *task, struct env_fs *fs)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
-    if (t->file == NULL) {
-        task->error = segment_open_file(fs, task->path, t->base_offset, ".log",
-                                        ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->file, &task->text);
-    }
-    ERR_CHAIN(task->error, segment_sync(fs, t->file, &task->text));
-    if (task->error == ERR_NONE) { /* A gap index without gaps has not been synced yet. */
-        task->error = gap_index_sync(fs, task->path, t->base_offset, &task->text);
-    }
-    ERR_CHAIN(task->error, txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text));
-    if (task->error == ERR_NONE && t->producers != NULL) {
-        task->error =
-            producer_table_write(t->producers, fs, task->path, t->end_offset, true, &task->text);
-    }
-    ERR_CHAIN(task->error, segment_write_indexes(fs, t->task.path, t->base_offset, &t->index, true,
-                                                 &task->text));
-    ERR_CHAIN(task->error, env_fs_sync_dir(fs, t->task.path, &task->text));
+    task->error = write_rolled_files(t, fs);
 }
 
 static void roll_finished(struct task *task)

@@ -221,7 +221,9 @@ static enum err list_folder(const struct object_call *call, const char *folder,
             .permission = "s3:ListBucket",
             .expected_root = "ListBucket"};
         e = s3_request_send(call, &request, &response, &arena, text);
-        e = e == ERR_NONE ? add_page(&response.xml, folder, listing, text) : e;
+        if (e == ERR_NONE) {
+            e = add_page(&response.xml, folder, listing, text);
+        }
         has_more = strcmp(xml_find(&response.xml, "IsTruncated"), "true") == 0;
         const char *next = xml_find(&response.xml, "NextContinuationToken");
         if (e == ERR_NONE && has_more && (next[0] == '\0' || page == PAGES_MAX)) {
@@ -288,14 +290,12 @@ static enum err send_part(struct upload *upload, int number, size_t size, struct
         .must_not_overlap = number == 0 && upload->source->is_version,
         .body = upload->part,
         .body_size = size};
-    enum err e = read_part(upload, size, text);
-    if (e == ERR_NONE) {
-        e = s3_request_send(upload->call, &request, &response, &arena, text);
+    RETURN_IF_ERROR(read_part(upload, size, text));
+    RETURN_IF_ERROR(s3_request_send(upload->call, &request, &response, &arena, text));
+    if (number > 0) {
+        RETURN_IF_ERROR(add_to_part_list(upload, number, response.http.etag, text));
     }
-    if (e == ERR_NONE && number > 0) {
-        e = add_to_part_list(upload, number, response.http.etag, text);
-    }
-    return e;
+    return ERR_NONE;
 }
 
 static enum err send_parts_and_complete(struct upload *upload, struct err_text *text)

@@ -267,7 +267,9 @@ static enum err open_partitions(struct catalog_page *page)
     struct describe_backup_response_topic topic = {0};
     enum err e = read_cluster(page, &page->folders, &page->shared_arena);
     page->location.topic_id = page->request->topic_id;
-    ERR_CHAIN(e, read_topic(page, &topic));
+    if (e == ERR_NONE) {
+        e = read_topic(page, &topic);
+    }
     page->problems = (struct backup_problems){0}; /* Their own entries report them. */
     page->total_count = topic.partition_count;
     page->is_backed_up = topic.is_backed_up;
@@ -312,7 +314,9 @@ static enum err fill_partition(struct catalog_page *page, int32_t index, struct 
         report_description(page, BACKUP_MISSING, index,
                            backup_folder(&page->location, BACKUP_OF_DESCRIPTION, arena));
     }
-    ERR_CHAIN(e, summarize_partition(page, &description, entry));
+    if (e == ERR_NONE) {
+        e = summarize_partition(page, &description, entry);
+    }
     out->problem_count = page->problems.total_count;
     return is_unreadable(e) ? ERR_NONE : e;
 }

@@ -80,7 +80,9 @@ static enum err check_segment(struct chain_check *check, const struct remote_loc
     e = remote_objects_read_manifest(call, location, size_bytes, &manifest, &check->text);
     for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
         e = remote_objects_key(call->config, location, i, check->key, &check->text);
-        ERR_CHAIN(e, remote_manifest_check_size(manifest, i, check->key, sizes[i], &check->text));
+        if (e == ERR_NONE) {
+            e = remote_manifest_check_size(manifest, i, check->key, sizes[i], &check->text);
+        }
     }
     remote_manifest_free(manifest);
     return e;

@@ -276,7 +276,9 @@ enum err backup_delete(const struct object_call *call, const struct backup_locat
     struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err e = object_store_list(call, folder, &listing, text);
-    ERR_CHAIN(e, delete_versions(call, folder, &listing, &end, text));
+    if (e == ERR_NONE) {
+        e = delete_versions(call, folder, &listing, &end, text);
+    }
     object_listing_free(&listing);
     return e;
 }

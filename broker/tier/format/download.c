@@ -47,12 +47,11 @@ enum err remote_objects_read_manifest(const struct remote_call *call,
     char key[OBJECT_KEY_MAX_BYTES + 1];
     LOCAL_BYTES(json);
     *out = NULL;
-    enum err e = remote_objects_key(call->config, location, REMOTE_OBJECT_MANIFEST, key, text);
-    ERR_CHAIN(e, object_store_get(&call->objects, key, 0, MANIFEST_MAX_BYTES + 1, &json, text));
-    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(remote_objects_key(call->config, location, REMOTE_OBJECT_MANIFEST, key, text));
+    RETURN_IF_ERROR(object_store_get(&call->objects, key, 0, MANIFEST_MAX_BYTES + 1, &json, text));
     struct manifest_wrapped_key wrapped = {0};
     struct remote_manifest *manifest;
-    e = remote_manifest_parse(json.data, json.size, &manifest, &wrapped, text);
+    enum err e = remote_manifest_parse(json.data, json.size, &manifest, &wrapped, text);
     if (e == ERR_NONE && manifest->segment_bytes != segment_bytes) {
         err_set(text,
                 "it gives the segment's size as %" PRId32 " bytes, but the metadata has %" PRId32,
@@ -247,10 +246,9 @@ enum err remote_objects_check(const struct remote_call *call,
         }
         char key[OBJECT_KEY_MAX_BYTES + 1];
         struct object_stat stat;
-        enum err e = remote_objects_key(call->config, location, i, key, text);
-        ERR_CHAIN(e, object_store_stat(&call->objects, key, &stat, text));
-        ERR_CHAIN(e, remote_manifest_check_size(manifest, i, key, stat.size, text));
-        RETURN_IF_ERROR(e);
+        RETURN_IF_ERROR(remote_objects_key(call->config, location, i, key, text));
+        RETURN_IF_ERROR(object_store_stat(&call->objects, key, &stat, text));
+        RETURN_IF_ERROR(remote_manifest_check_size(manifest, i, key, stat.size, text));
         uint32_t expected = manifest->store_checksums[i];
         *was_rewritten |= expected != 0 && stat.checksum != 0 && stat.checksum != expected;
         *lacks_checksum |= expected == 0 || stat.checksum == 0;

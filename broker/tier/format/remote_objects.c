@@ -105,14 +105,13 @@ enum err remote_objects_delete(const struct remote_call *call,
     if (remote_objects_is_borrowed(location->custom_metadata)) {
         return ERR_NONE;
     }
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(ORDER); i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(ORDER); i++) {
         char key[OBJECT_KEY_MAX_BYTES + 1];
-        e = remote_objects_key(call->config, location, ORDER[i], key, text);
-        if (e == ERR_NONE && unfinished) {
-            e = object_store_abort_uploads(&call->objects, key, text);
+        RETURN_IF_ERROR(remote_objects_key(call->config, location, ORDER[i], key, text));
+        if (unfinished) {
+            RETURN_IF_ERROR(object_store_abort_uploads(&call->objects, key, text));
         }
-        ERR_CHAIN(e, object_store_delete(&call->objects, key, text));
+        RETURN_IF_ERROR(object_store_delete(&call->objects, key, text));
     }
-    return e;
+    return ERR_NONE;
 }

@@ -132,6 +132,39 @@ static enum err encode_indexes(const struct remote_upload *upload, struct remote
     return e;
 }
 
+static enum err put_objects(const struct remote_call *call, const struct remote_upload *upload,
+                            bool *file_failed, const char *key_pair_id,
+                            struct remote_manifest *manifest, struct manifest_wrapped_key *wrapped,
+                            struct epochs *epochs, struct err_text *text)
+{
+    LOCAL_BYTES(indexes);
+    LOCAL_BYTES(json);
+    char keys[REMOTE_OBJECT_MANIFEST + 1][OBJECT_KEY_MAX_BYTES + 1];
+    struct slice checkpoint = upload->indexes[REMOTE_INDEX_LEADER_EPOCH];
+    RETURN_IF_ERROR(epochs_parse(checkpoint.data, checkpoint.size, epochs, text));
+    for (enum remote_object i = 0; i <= REMOTE_OBJECT_MANIFEST; i++) {
+        RETURN_IF_ERROR(remote_objects_key(call->config, &upload->location, i, keys[i], text));
+    }
+    if (key_pair_id != NULL) {
+        snprintf(wrapped->key_pair_id, sizeof wrapped->key_pair_id, "%s", key_pair_id);
+        RETURN_IF_ERROR(encryption_generate_key(call, wrapped->key_pair_id, &manifest->key,
+                                                &wrapped->secret, text));
+    }
+    RETURN_IF_ERROR(encode_indexes(upload, manifest, &indexes, text));
+    RETURN_IF_ERROR(
+        put_log(call, keys[REMOTE_OBJECT_LOG], upload, manifest, epochs, file_failed, text));
+    RETURN_IF_ERROR(object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_INDEXES],
+                                           indexes.data, indexes.size, text));
+    for (enum remote_object i = 0; i < REMOTE_OBJECT_MANIFEST; i++) {
+        struct object_stat stat = {0};
+        RETURN_IF_ERROR(object_store_stat(&call->objects, keys[i], &stat, text));
+        manifest->store_checksums[i] = stat.checksum;
+    }
+    RETURN_IF_ERROR(remote_manifest_format(manifest, wrapped, upload, epochs, &json, text));
+    return object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_MANIFEST], json.data,
+                                  json.size, text);
+}
+
 enum err remote_objects_copy(const struct remote_call *call, const struct remote_upload *upload,
                              bool *file_failed, struct err_text *text)
 {
@@ -146,34 +179,10 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
     }
     struct manifest_wrapped_key wrapped = {0};
     struct epochs epochs = {0};
-    LOCAL_BYTES(indexes);
-    LOCAL_BYTES(json);
-    char keys[REMOTE_OBJECT_MANIFEST + 1][OBJECT_KEY_MAX_BYTES + 1];
     *file_failed = false;
 
-    struct slice checkpoint = upload->indexes[REMOTE_INDEX_LEADER_EPOCH];
-    enum err e = epochs_parse(checkpoint.data, checkpoint.size, &epochs, text);
-    for (enum remote_object i = 0; e == ERR_NONE && i <= REMOTE_OBJECT_MANIFEST; i++) {
-        e = remote_objects_key(call->config, &upload->location, i, keys[i], text);
-    }
-    if (e == ERR_NONE && key_pair_id != NULL) {
-        snprintf(wrapped.key_pair_id, sizeof wrapped.key_pair_id, "%s", key_pair_id);
-        e = encryption_generate_key(call, wrapped.key_pair_id, &manifest.key, &wrapped.secret,
-                                    text);
-    }
-    ERR_CHAIN(e, encode_indexes(upload, &manifest, &indexes, text));
-    ERR_CHAIN(
-        e, put_log(call, keys[REMOTE_OBJECT_LOG], upload, &manifest, &epochs, file_failed, text));
-    ERR_CHAIN(e, object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_INDEXES], indexes.data,
-                                        indexes.size, text));
-    for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
-        struct object_stat stat = {0};
-        e = object_store_stat(&call->objects, keys[i], &stat, text);
-        manifest.store_checksums[i] = stat.checksum;
-    }
-    ERR_CHAIN(e, remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text));
-    ERR_CHAIN(e, object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_MANIFEST], json.data,
-                                        json.size, text));
+    enum err e =
+        put_objects(call, upload, file_failed, key_pair_id, &manifest, &wrapped, &epochs, text);
     encryption_erase_key(&manifest.key);
     bytes_free(&wrapped.secret);
     epochs_free(&epochs);

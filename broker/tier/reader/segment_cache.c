@@ -367,7 +367,9 @@ static void run_aborted_download(void *task, struct env_fs *fs)
             remote_objects_read_index(&call, &location, other != NULL ? other : segment->manifest,
                                       REMOTE_INDEX_TRANSACTION, &index, &download->text);
     }
-    ERR_CHAIN(download->error, select_aborted(job, &index));
+    if (download->error == ERR_NONE) {
+        download->error = select_aborted(job, &index);
+    }
     download->downloaded_bytes = (int64_t)index.size;
     remote_manifest_free(other);
 }

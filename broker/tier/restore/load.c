@@ -26,8 +26,10 @@ static bool has_pending_writes(const struct log *log)
 static void append_restored(struct partition_restore *r, const uint8_t *data, size_t size)
 {
     struct buf *buf = buf_copy(data, size);
-    ERR_CHAIN(r->attempt.error,
-              log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text));
+    if (r->attempt.error == ERR_NONE) {
+        r->attempt.error =
+            log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text);
+    }
     buf_unref(buf);
     r->target.log_changed(r->target.replica, false);
 }

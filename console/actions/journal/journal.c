@@ -351,14 +351,20 @@ static enum err audit_without_plan(const struct journal *l, json_t *change, cons
     return ERR_NONE;
 }
 
+static enum err write_produce_audit(const char *cluster_id, const char *bootstrap, const char *what,
+                                    const char *result, struct journal *l, struct err_text *text)
+{
+    json_auto_t *change = describe_change("produce", cluster_id, bootstrap);
+    RETURN_IF_ERROR(journal_root(l->root, text));
+    RETURN_IF_ERROR(journal_create_dirs(l->root, text));
+    return audit_without_plan(l, change, what, result, text);
+}
+
 enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
                                const char *result, struct err_text *text)
 {
     struct journal *l = journal_new();
-    json_auto_t *change = describe_change("produce", cluster_id, bootstrap);
-    enum err e = journal_root(l->root, text);
-    e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
-    e = e == ERR_NONE ? audit_without_plan(l, change, what, result, text) : e;
+    enum err e = write_produce_audit(cluster_id, bootstrap, what, result, l, text);
     journal_free(l);
     return e;
 }
@@ -373,10 +379,9 @@ enum err journal_begin_procedure(struct journal *l, const char *kind, const char
                                  struct err_text *text)
 {
     ASSERT(l->procedure_fd < 0);
-    enum err e = journal_root(l->root, text);
-    e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
-    e = e == ERR_NONE ? journal_create(l->root, l->procedure_id, &l->procedure_fd, text) : e;
-    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(journal_root(l->root, text));
+    RETURN_IF_ERROR(journal_create_dirs(l->root, text));
+    RETURN_IF_ERROR(journal_create(l->root, l->procedure_id, &l->procedure_fd, text));
     l->procedure = describe_change(kind, cluster_id, bootstrap);
     json_t *head = new_event_line("plan", l->procedure_id);
     json_object_update(head, l->procedure);

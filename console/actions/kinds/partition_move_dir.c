@@ -33,9 +33,9 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--) {
         path[length - 1] = '\0';
     }
-    enum err e =
-        spec->arg_count == 3 ? action_spec_set_partition(spec, spec->args[0], text) : ERR_NONE;
-    return e == ERR_NONE ? action_spec_set_broker(spec, spec->args[spec->arg_count - 2], text) : e;
+    RETURN_IF_ERROR(spec->arg_count == 3 ? action_spec_set_partition(spec, spec->args[0], text)
+                                         : ERR_NONE);
+    return action_spec_set_broker(spec, spec->args[spec->arg_count - 2], text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)

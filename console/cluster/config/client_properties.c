@@ -122,7 +122,9 @@ static enum err collect_entries(struct loader *l, struct err_text *text)
     l->path = arena_strdup(&l->arena, path);
     l->overrides_context = find_entry(l, "command.config") == NULL;
     enum err e = file_read(path, &data, &size, text);
-    e = e != ERR_NONE ? e : properties_read(path, data, size, add_property, l, text);
+    if (e == ERR_NONE) {
+        e = properties_read(path, data, size, add_property, l, text);
+    }
     file_wipe(data, size);
     return e;
 }

@@ -157,8 +157,12 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
         e = apply_argument(c->settings, &t->set[i], text);
     }
     t->settings = c->settings;
-    e = e != ERR_NONE ? e : client_properties_load(c->settings, &c->notice, text);
-    e = e != ERR_NONE ? e : connect_config_check(c->settings, text);
+    if (e == ERR_NONE) {
+        e = client_properties_load(c->settings, &c->notice, text);
+    }
+    if (e == ERR_NONE) {
+        e = connect_config_check(c->settings, text);
+    }
     t->command_config = settings_string(c->settings, "command.config");
     if (e != ERR_NONE || t->bootstrap != NULL) {
         return e;

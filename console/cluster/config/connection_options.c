@@ -183,7 +183,8 @@ static enum err read_kerberos_login(struct connection_options *c, const struct s
     if (e == ERR_NONE && o.kerberos.uses_keytab) {
         e = kerberos_check_keytab(&o.kerberos, text);
     }
-    return e == ERR_NONE ? client_credentials_new(&o, &c->login, text) : e;
+    RETURN_IF_ERROR(e);
+    return client_credentials_new(&o, &c->login, text);
 }
 
 static enum err read_iam_login(struct connection_options *c, const struct settings *s,
@@ -238,8 +239,8 @@ static enum err parse_mapping(struct address_mapping *m, const char *item, struc
     }
     memcpy(from, item, size);
     from[size] = '\0';
-    enum err e = client_address_parse(from, &m->from, text);
-    return e == ERR_NONE ? client_address_parse(middle + 1, &m->to, text) : e;
+    RETURN_IF_ERROR(client_address_parse(from, &m->from, text));
+    return client_address_parse(middle + 1, &m->to, text);
 }
 
 static enum err read_route(struct connection_options *c, const struct settings *s,

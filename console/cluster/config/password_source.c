@@ -135,7 +135,9 @@ enum err password_get_new(const char *file, char **out, struct err_text *text)
     }
     *out = NULL;
     enum err e = from_terminal("New password", out, text);
-    e = e == ERR_NONE ? from_terminal("Repeat the new password", &again, text) : e;
+    if (e == ERR_NONE) {
+        e = from_terminal("Repeat the new password", &again, text);
+    }
     if (e == ERR_NONE && strcmp(*out, again) != 0) {
         e = ERR_FAIL(text, ERR_INVALID, "the passwords do not match");
     }

@@ -229,7 +229,9 @@ enum err recording_load(struct recording *t, int index, const struct model **out
 {
     ASSERT(index >= 0 && index < recording_count(t));
     enum err e = seek_to(t, index);
-    e = e != ERR_NONE ? e : recording_decode(t->cached.data, t->cached.size, out);
+    if (e == ERR_NONE) {
+        e = recording_decode(t->cached.data, t->cached.size, out);
+    }
     if (e != ERR_NONE) {
         err_set(text, "%.300s: the snapshot at byte %lld cannot be read: %s",
                 t->files[t->entries[index].file], (long long)t->entries[index].at, err_name(e));

@@ -78,7 +78,9 @@ static int16_t join(struct modern_group *group, struct coordinator_call *call,
     }
     int16_t error = consumer_member_store(group->base->shard, request->group_id, call->account, id,
                                           &metadata, &member);
-    ERR_CHAIN(error, modern_group_update_target(group, call->client));
+    if (error == KAFKA_NONE) {
+        error = modern_group_update_target(group, call->client);
+    }
     if (error == KAFKA_NONE) {
         bool changed;
         error = modern_member_reconcile(member, &owned, &changed);
@@ -167,7 +169,9 @@ void consumer_group_classic_sync(struct modern_group *group, struct coordinator_
     struct modern_member *member;
     int16_t error = check_member(group, request->member_id, request->group_instance_id,
                                  request->generation_id, &member);
-    ERR_CHAIN(error, sync_member(member, call));
+    if (error == KAFKA_NONE) {
+        error = sync_member(member, call);
+    }
     if (error != KAFKA_NONE) {
         group_fill_sync_error(call, error);
     }
@@ -231,8 +235,10 @@ void consumer_group_classic_leave(struct modern_group *group, struct coordinator
         out->group_instance_id = request->members.items[i].group_instance_id;
         out->error_code = select_leaving(group, out->member_id, out->group_instance_id, &leaving);
     }
-    ERR_CHAIN(response->error_code,
-              modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request"));
+    if (response->error_code == KAFKA_NONE) {
+        response->error_code =
+            modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
+    }
     modern_member_set_free(&leaving);
     coordinator_call_await(call, shard, &response->error_code);
     coordinator_call_done(call);

@@ -5,7 +5,8 @@
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/base/prelude.h"
 
-/* Partitions that do not exist are left out. The decoders return false, and add nothing, for malformed bytes. */
+/* Partitions that do not exist are left out. The decoders return false, and add nothing, for
+ * malformed bytes. */
 
 /* Sets the topics and the rack in `metadata`, and adds the partitions that the member reports. */
 bool embedded_subscription_decode(const struct groups *service, struct wire_bytes bytes,

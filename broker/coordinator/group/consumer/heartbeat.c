@@ -139,6 +139,13 @@ static int16_t prepare_regex(struct heartbeat *h)
     return error;
 }
 
+static int16_t upgrade_group(struct heartbeat *h, const struct consumer_group_heartbeat_request *r)
+{
+    RETURN_IF_ERROR(consumer_group_upgrade(h->base.shard, r->group_id, h->base.call->account,
+                                           &h->base.message));
+    return modern_heartbeat_identify(&h->base);
+}
+
 static int16_t execute(struct heartbeat *h)
 {
     const struct consumer_group_heartbeat_request *r = h->request;
@@ -155,13 +162,14 @@ static int16_t execute(struct heartbeat *h)
     bool is_new = consumer_group_find(h->base.shard, r->group_id) == NULL;
     struct group *pinned = is_new ? group_pin(group_find(h->base.shard, r->group_id)) : NULL;
     if (error == KAFKA_NONE && is_new) {
-        error = consumer_group_upgrade(h->base.shard, r->group_id, h->base.call->account,
-                                       &h->base.message);
-        ERR_CHAIN(error, modern_heartbeat_identify(&h->base));
+        error = upgrade_group(h, r);
     }
-    ERR_CHAIN(error, store_member(h));
+    if (error == KAFKA_NONE) {
+        error = store_member(h);
+    }
     group_unpin(pinned);
-    return error == KAFKA_NONE ? advance(h) : error;
+    RETURN_IF_ERROR(error);
+    return advance(h);
 }
 
 void consumer_group_heartbeat(struct groups *service, struct coordinator_call *call)

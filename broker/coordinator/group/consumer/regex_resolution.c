@@ -221,6 +221,6 @@ int16_t consumer_regex_store(struct modern_member *member, struct coordinator_ca
     if (changed) {
         modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
     }
-    int16_t error = modern_append(&batch);
-    return error != KAFKA_NONE ? error : modern_group_check_topics(group, changed);
+    RETURN_IF_ERROR(modern_append(&batch));
+    return modern_group_check_topics(group, changed);
 }

@@ -109,16 +109,17 @@ static int16_t advance(struct modern_heartbeat *h)
 static int16_t execute(struct modern_heartbeat *h)
 {
     struct share_group_heartbeat_response *response = h->call->response;
-    int16_t error = h->member_epoch == EPOCH_JOIN ? check_join(h) : KAFKA_NONE;
-    ERR_CHAIN(error, modern_heartbeat_identify(h));
-    RETURN_IF_ERROR(error);
+    if (h->member_epoch == EPOCH_JOIN) {
+        RETURN_IF_ERROR(check_join(h));
+    }
+    RETURN_IF_ERROR(modern_heartbeat_identify(h));
     response->member_id = h->member_id;
     if (h->member_epoch == EPOCH_LEAVE) {
         response->member_epoch = EPOCH_LEAVE;
         return modern_heartbeat_leave(h);
     }
-    error = store_member(h);
-    return error == KAFKA_NONE ? advance(h) : error;
+    RETURN_IF_ERROR(store_member(h));
+    return advance(h);
 }
 
 void share_group_heartbeat(struct groups *service, struct coordinator_call *call)

@@ -153,7 +153,9 @@ static void encode_endpoints(void *ctx)
     job->tail_at = out.bytes.size - ENDPOINTS_NULL_TAIL_BYTES;
     out.bytes.size = 0;
     list_endpoints(&job->snapshot, &job->arena, &response);
-    error = error != ERR_NONE ? error : wire_encode(schema, 0, &response, &out);
+    if (error == ERR_NONE) {
+        error = wire_encode(schema, 0, &response, &out);
+    }
     ASSERT(error == ERR_NONE); /* Every string has already been encoded in a record. */
     arena_free(&job->arena);
     job->response = buf_copy(out.bytes.data, out.bytes.size);

@@ -420,7 +420,9 @@ static int16_t advance(struct heartbeat *h)
         error = modern_group_update_target(member->group, h->base.call->client);
     }
     bool tasks_changed = false;
-    ERR_CHAIN(error, streams_member_reconcile(member, h->base.owned, &tasks_changed));
+    if (error == KAFKA_NONE) {
+        error = streams_member_reconcile(member, h->base.owned, &tasks_changed);
+    }
     bool has_endpoint = ((const streams_metadata *)member->metadata)->user_endpoint != NULL;
     if (!is_new && (endpoint_changed || (tasks_changed && has_endpoint))) {
         streams_endpoints_changed(h->group);
@@ -444,10 +446,11 @@ static int16_t execute(struct heartbeat *h)
     int16_t error = modern_heartbeat_identify(&h->base);
     if (r->member_epoch < 0) {
         note_shutdown_request(h); /* The session of a failing member may already have expired. */
-        return error == KAFKA_NONE ? modern_heartbeat_leave(&h->base) : error;
+        RETURN_IF_ERROR(error);
+        return modern_heartbeat_leave(&h->base);
     }
-    ERR_CHAIN(error, check_topology(h));
     RETURN_IF_ERROR(error);
+    RETURN_IF_ERROR(check_topology(h));
     if (!task_offsets_read(r->task_offsets.items, r->task_offsets.count, h->arena,
                            &h->offsets[OFFSETS_REACHED]) ||
         !task_offsets_read(r->task_end_offsets.items, r->task_end_offsets.count, h->arena,
