@@ -328,8 +328,9 @@ static void free_commit(struct pending_commit *commit)
 
 static void remove_offset(struct group_offsets *offsets, int32_t topic_index, int32_t index)
 {
+    ASSERT(topic_index >= 0 && topic_index < offsets->count);
     struct topic_offsets *topic = offsets->topics[topic_index];
-    ASSERT(topic_index >= 0 && topic_index < offsets->count && index >= 0 && index < topic->count);
+    ASSERT(index >= 0 && index < topic->count);
     struct committed_offset *offset = topic->partitions[index];
     for (struct pending_commit *commit = offset->pending, *older; commit != NULL; commit = older) {
         older = commit->older;
