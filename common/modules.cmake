@@ -3,7 +3,8 @@ set(BARNABAS_WARNINGS
   -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Wcast-align -Wcast-qual
   -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Wold-style-definition
   -Wpointer-arith -Wundef -Wwrite-strings -Wvla -Wimplicit-fallthrough
-  -Wredundant-decls -Wnull-dereference -Wdouble-promotion)
+  -Wredundant-decls -Wnull-dereference -Wdouble-promotion
+  -Werror=enum-conversion -Werror=enum-compare)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
   list(APPEND BARNABAS_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
 endif()

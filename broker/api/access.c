@@ -18,7 +18,7 @@ struct access_state {
     void *original_body;
     const struct access_check *check; /* The ACCESS_EACH check that denied elements, or NULL. */
     struct wire_value elements;       /* The array that it checked, including those elements. */
-    int16_t *errors;                  /* The error code of each element. */
+    enum kafka_error *errors;         /* The error code of each element. */
     int32_t denied_count;
 };
 
@@ -55,8 +55,8 @@ bool api_is_allowed(const struct request *request, enum acl_operation operation,
     return authorizer_allows(request->api->authorizer, &action);
 }
 
-int16_t api_authorize(const struct request *request, enum acl_operation operation,
-                      enum acl_resource_type type, struct wire_str name)
+enum kafka_error api_authorize(const struct request *request, enum acl_operation operation,
+                               enum acl_resource_type type, struct wire_str name)
 {
     if (api_is_allowed(request, operation, type, name)) {
         return KAFKA_NONE;
@@ -84,7 +84,7 @@ bool api_may_write_any_topic(const struct request *request)
     return is_unrestricted(request) || authorizer_allows_any(request->api->authorizer, &write);
 }
 
-int16_t api_admit_change(const struct request *request)
+enum kafka_error api_admit_change(const struct request *request)
 {
     bool is_exempt = audit_is_backlogged(false) && !audit_is_backlogged(true) &&
                      api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
@@ -94,7 +94,7 @@ int16_t api_admit_change(const struct request *request)
                : KAFKA_POLICY_VIOLATION;
 }
 
-int16_t api_authorize_idempotence(const struct request *request)
+enum kafka_error api_authorize_idempotence(const struct request *request)
 {
     if (api_may_write_any_topic(request)) {
         return KAFKA_NONE;
@@ -171,7 +171,7 @@ static const char *denial_message(struct request *request, const struct access_c
                         check->resource_type == ACL_CLUSTER ? "cluster" : "resource");
 }
 
-void *api_rejection(struct request *request, int16_t error, const char *message)
+void *api_rejection(struct request *request, enum kafka_error error, const char *message)
 {
     struct api_call call = {.api_key = request->header.api_key,
                             .version = request->header.api_version,
@@ -191,7 +191,7 @@ void *api_rejection(struct request *request, int16_t error, const char *message)
 /* Returns the response if the request is denied, otherwise NULL. */
 static void *check_whole(struct request *request, const struct access_check *check)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (int32_t i = 0; error == KAFKA_NONE && i < resource_count(request, check); i++) {
         error = api_authorize(request, check->operation, check->resource_type,
                               resource_name(request, check, i));
@@ -213,8 +213,8 @@ static struct wire_str api_element_name(const struct request *request, struct wi
     return topic != NULL ? wire_str(topic->name) : WIRE_STR_NULL;
 }
 
-static int16_t check_element(struct request *request, const struct access_check *check,
-                             struct wire_value element)
+static enum kafka_error check_element(struct request *request, const struct access_check *check,
+                                      struct wire_value element)
 {
     if (check->decide != NULL) {
         return check->decide(request, element.at);
@@ -311,7 +311,7 @@ void request_reset_authorization(struct request *request)
 static void insert_denied(struct request *request, struct wire_value response)
 {
     const struct access_state *state = request->access;
-    const int16_t *top_level_error = wire_value_field(response, "error_code").at;
+    const enum kafka_error *top_level_error = wire_value_field(response, "error_code").at;
     if (top_level_error != NULL && *top_level_error != KAFKA_NONE) {
         return;
     }
@@ -321,7 +321,7 @@ static void insert_denied(struct request *request, struct wire_value response)
     wire_value_extend(results, state->denied_count, &request->arena);
     int32_t to = wire_value_count(results);
     for (int32_t i = wire_value_count(state->elements) - 1; i >= 0; i--) {
-        int16_t error = state->errors[i];
+        enum kafka_error error = state->errors[i];
         bool is_unknown =
             error == KAFKA_UNKNOWN_TOPIC_ID || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (error != KAFKA_NONE) {

@@ -35,7 +35,7 @@ struct access_check {
     bool or_broker; /* In a row's first check: no other ACL applies to a Barnabas broker. */
     bool audit;     /* In a row's first check: api_admit_change() must allow the request too. */
     /* Replaces the decision for one element of ACCESS_EACH. Returns 0 or its error code. */
-    int16_t (*decide)(struct request *request, void *element);
+    enum kafka_error (*decide)(struct request *request, void *element);
 };
 
 /* Runs the checks of the request's API. Returns the response if the whole request is denied.
@@ -53,16 +53,16 @@ bool api_is_allowed(const struct request *request, enum acl_operation operation,
                     enum acl_resource_type type, struct wire_str name);
 /* Returns 0 if the operation is allowed. Otherwise logs the denial and returns the resource type's
  * error code, such as TOPIC_AUTHORIZATION_FAILED. */
-int16_t api_authorize(const struct request *request, enum acl_operation operation,
-                      enum acl_resource_type type, struct wire_str name);
+enum kafka_error api_authorize(const struct request *request, enum acl_operation operation,
+                               enum acl_resource_type type, struct wire_str name);
 /* Authorizes an idempotent producer, which needs IdempotentWrite on the cluster or Write on any
  * topic (KIP-679). The result is that of api_authorize(). */
-int16_t api_authorize_idempotence(const struct request *request);
+enum kafka_error api_authorize_idempotence(const struct request *request);
 /* Returns true if the client may write to at least one topic. Logs nothing. */
 bool api_may_write_any_topic(const struct request *request);
 /* Returns 0 if the audit log (broker/env/audit.h) can accept the client's next change, and
  * otherwise POLICY_VIOLATION, whose message is API_AUDIT_BACKLOG_MESSAGE. */
-int16_t api_admit_change(const struct request *request);
+enum kafka_error api_admit_change(const struct request *request);
 #define API_AUDIT_BACKLOG_MESSAGE                                                                  \
     "the node cannot audit the change, because the reader of its log is blocked or too slow"
 /* Returns the authorized-operations field (KIP-430) for a topic, a group or the cluster. */

@@ -8,8 +8,8 @@
 
 enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };
 
-static int16_t authorize_config(struct request *request, enum acl_operation operation, int8_t type,
-                                struct wire_str name)
+static enum kafka_error authorize_config(struct request *request, enum acl_operation operation,
+                                         int8_t type, struct wire_str name)
 {
     if (type == IMAGE_RESOURCE_TOPIC || type == CONFIG_RESOURCE_GROUP) {
         return api_authorize(request, operation,
@@ -20,8 +20,8 @@ static int16_t authorize_config(struct request *request, enum acl_operation oper
 
 /* The brokers write a group's dead letters with their own rights. Without this check, which Kafka
  * lacks, a tenant could send records to another tenant's dead-letter topic. */
-static int16_t authorize_dead_letters(struct request *request, int8_t type, struct wire_str key,
-                                      struct wire_str topic)
+static enum kafka_error authorize_dead_letters(struct request *request, int8_t type,
+                                               struct wire_str key, struct wire_str topic)
 {
     if (type != CONFIG_RESOURCE_GROUP || !wire_str_is(key, "errors.deadletterqueue.topic.name")) {
         return KAFKA_NONE;
@@ -39,18 +39,18 @@ static int16_t authorize_dead_letters(struct request *request, int8_t type, stru
                : api_authorize(request, ACL_WRITE, ACL_TOPIC, topic);
 }
 
-int16_t access_describe_config(struct request *request, void *element)
+enum kafka_error access_describe_config(struct request *request, void *element)
 {
     const struct describe_configs_request_resource *resource = element;
     return authorize_config(request, ACL_DESCRIBE_CONFIGS, resource->resource_type,
                             resource->resource_name);
 }
 
-int16_t access_replace_config(struct request *request, void *element)
+enum kafka_error access_replace_config(struct request *request, void *element)
 {
     const struct alter_configs_request_resource *resource = element;
-    int16_t error = authorize_config(request, ACL_ALTER_CONFIGS, resource->resource_type,
-                                     resource->resource_name);
+    enum kafka_error error = authorize_config(request, ACL_ALTER_CONFIGS, resource->resource_type,
+                                              resource->resource_name);
     for (int32_t i = 0; i < resource->configs.count && error == KAFKA_NONE; i++) {
         const struct alter_configs_request_config *config = &resource->configs.items[i];
         error =
@@ -59,13 +59,13 @@ int16_t access_replace_config(struct request *request, void *element)
     return error;
 }
 
-int16_t access_alter_config(struct request *request, void *element)
+enum kafka_error access_alter_config(struct request *request, void *element)
 {
     const struct incremental_alter_configs_request_resource *resource = element;
     bool is_controller_logger = resource->resource_type == API_BROKER_LOGGER &&
                                 request->context.listener == API_CONTROLLER &&
                                 request->envelope == NULL;
-    int16_t error =
+    enum kafka_error error =
         authorize_config(request, is_controller_logger ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS,
                          resource->resource_type, resource->resource_name);
     for (int32_t i = 0; i < resource->configs.count && error == KAFKA_NONE; i++) {
@@ -79,10 +79,10 @@ int16_t access_alter_config(struct request *request, void *element)
 }
 
 /* A client that may describe a topic learns that it does not exist, even without Delete. */
-int16_t access_delete_topic_name(struct request *request, void *element)
+enum kafka_error access_delete_topic_name(struct request *request, void *element)
 {
     struct wire_str name = *(struct wire_str *)element;
-    int16_t error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
+    enum kafka_error error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
     if (error == KAFKA_NONE) {
         return api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
     }
@@ -91,7 +91,7 @@ int16_t access_delete_topic_name(struct request *request, void *element)
     return is_known_absent ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : error;
 }
 
-int16_t access_delete_topic(struct request *request, void *element)
+enum kafka_error access_delete_topic(struct request *request, void *element)
 {
     struct delete_topics_request_topic *requested = element;
     if (requested->name.size >= 0) {
@@ -103,7 +103,7 @@ int16_t access_delete_topic(struct request *request, void *element)
         return KAFKA_UNKNOWN_TOPIC_ID;
     }
     struct wire_str name = wire_str(arena_strdup(&request->arena, topic->name));
-    int16_t error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
+    enum kafka_error error = api_authorize(request, ACL_DELETE, ACL_TOPIC, name);
     if (error != KAFKA_NONE && api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name)) {
         requested->name = name; /* The error result repeats this name. */
     }

@@ -38,8 +38,8 @@ static struct setting_list split(struct arena *arena, struct wire_str value)
     return list;
 }
 
-static int16_t check_paths(struct validation *validation, struct arena *arena,
-                           struct wire_str broker, struct wire_str value, bool appends)
+static enum kafka_error check_paths(struct validation *validation, struct arena *arena,
+                                    struct wire_str broker, struct wire_str value, bool appends)
 {
     struct request *request = validation->request;
     struct err_text *text = &validation->text;
@@ -73,8 +73,8 @@ static int16_t check_paths(struct validation *validation, struct arena *arena,
     return on_controller ? KAFKA_INVALID_CONFIG : KAFKA_INVALID_REQUEST;
 }
 
-static int16_t check_value(struct validation *validation, struct wire_str broker,
-                           struct wire_str value, bool appends)
+static enum kafka_error check_value(struct validation *validation, struct wire_str broker,
+                                    struct wire_str value, bool appends)
 {
     const struct request *request = validation->request;
     /* The result reveals this node's paths, so only a client that may make the change gets it. The
@@ -92,7 +92,7 @@ bool api_reject_invalid_cordon(struct request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
     struct validation validation = {.request = request};
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(resource, body->resources) {
         for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
             int8_t operation = resource->configs.items[k].config_operation;
@@ -114,7 +114,7 @@ void api_alter_configs(struct request *request)
 {
     const struct alter_configs_request *body = request->body;
     struct validation validation = {.request = request};
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(resource, body->resources) {
         for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
             if (resource->resource_type == IMAGE_RESOURCE_BROKER &&

@@ -31,7 +31,8 @@ static bool level_of(struct wire_str name, enum logger_level *level)
 
 /* Validates a log level change, and applies it unless the request sets validate_only. Stores the
  * Kafka error code in *error, and returns an error message or NULL on success. */
-static const char *alter_logger(struct request *request, request_resource *resource, int16_t *error)
+static const char *alter_logger(struct request *request, request_resource *resource,
+                                enum kafka_error *error)
 {
     const struct incremental_alter_configs_request *body = request->body;
     enum logger_level level = LOGGER_INFO;

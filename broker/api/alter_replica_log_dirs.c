@@ -25,8 +25,8 @@ struct dir_changes {
     struct audit_batch audit;
 };
 
-static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, struct wire_str name,
-                          int32_t partition)
+static enum kafka_error assign_dir(struct dir_changes *changes, struct log_dir *dir,
+                                   struct wire_str name, int32_t partition)
 {
     struct api_context *api = changes->request->api;
     const struct image_topic *topic = api_topic(api->image, name, NULL);
@@ -52,9 +52,9 @@ static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, stru
     if (partition < 0) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    int16_t error = topic != NULL && partition < topic->partition_count
-                        ? KAFKA_REPLICA_NOT_AVAILABLE
-                        : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    enum kafka_error error = topic != NULL && partition < topic->partition_count
+                                 ? KAFKA_REPLICA_NOT_AVAILABLE
+                                 : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (replica == NULL) {
         replicas_set_preferred_dir(api->replicas, topic_name, partition, dir);
     } else {
@@ -118,7 +118,7 @@ void api_alter_replica_log_dirs(struct request *request)
 {
     const struct alter_replica_log_dirs_request *body = request->body;
     struct alter_replica_log_dirs_response *response = api_response(request);
-    int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    enum kafka_error denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     if (denied == KAFKA_NONE) {
         denied = api_admit_change(request);
     }

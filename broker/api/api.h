@@ -39,8 +39,8 @@ struct sequence_guard_entry {
     struct sequence_guard_key key;
     int32_t lowest_sequence; /* of the rejected batches; INT32_MAX once one has been retried */
     int32_t highest_sequence;
-    int16_t error;    /* The last retriable error. */
-    int64_t until_ms; /* The entry is free from this time on. */
+    enum kafka_error error; /* The last retriable error. */
+    int64_t until_ms;       /* The entry is free from this time on. */
 };
 
 struct sequence_guard {
@@ -163,7 +163,7 @@ struct request {
     bool must_finish;
     struct scheduler_client *client; /* The connection's. The request holds a reference. */
     struct client_ref counted_as;    /* Zeroed until the client has authenticated. */
-    int16_t last_error;              /* The last error code in the response, for `counted_as`. */
+    enum kafka_error last_error;     /* The last error code in the response, for `counted_as`. */
     /* Private to request.c: the handler's pending slice and jobs. */
     void (*resume)(struct request *request);
     struct turn turn;
@@ -204,8 +204,10 @@ struct request {
 /* These functions decode a request from `in`, which must point into request->frame. The first sets
  * `header` and `row`, and the second sets `body`. They return 0, or else UNSUPPORTED_VERSION or
  * INVALID_REQUEST with a message in `why`. */
-int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why);
-int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why);
+enum kafka_error request_decode_header(struct request *request, struct wire_in *in,
+                                       struct err_text *why);
+enum kafka_error request_decode_body(struct request *request, struct wire_in *in,
+                                     struct err_text *why);
 /* Executes a decoded request, which may be completed and freed before this function returns. */
 void request_dispatch(struct request *request);
 

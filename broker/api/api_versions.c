@@ -118,7 +118,7 @@ static bool software_label_is_valid(struct wire_str label)
 }
 
 /* From version 5, a client may name the cluster and the broker that it expects at this address. */
-static int16_t check_target(const struct request *request)
+static enum kafka_error check_target(const struct request *request)
 {
     const struct api_versions_request *body = request->body;
     bool names_cluster = body->cluster_id.size >= 0;

@@ -22,7 +22,7 @@ struct telemetry_job {
 
     struct telemetry_subscription subscription;
     struct telemetry_payload payload;
-    int16_t payload_error;
+    enum kafka_error payload_error;
 };
 
 static void run(void *ctx)

@@ -24,7 +24,7 @@ static bool may_use_tokens(const struct request *request)
            (protocol == SECURITY_SSL && strcmp(context->principal->text, "User:ANONYMOUS") != 0);
 }
 
-static int16_t check_creation(struct request *request)
+static enum kafka_error check_creation(struct request *request)
 {
     const struct create_delegation_token_request *body = request->body;
     bool has_only_users = true;
@@ -46,7 +46,7 @@ static int16_t check_creation(struct request *request)
 
 void api_change_delegation_token(struct request *request)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (!may_use_tokens(request)) {
         error = KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     } else if (request->header.api_key == WIRE_CREATE_DELEGATION_TOKEN) {

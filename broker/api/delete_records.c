@@ -36,7 +36,7 @@ struct delete_records {
     struct audit_batch audit;
 };
 
-static void fail(struct delete_part *part, int16_t error)
+static void fail(struct delete_part *part, enum kafka_error error)
 {
     ASSERT(error != KAFKA_NONE);
     part->out->error_code = error;
@@ -53,7 +53,7 @@ static void finish(struct delete_records *operation)
  * offset or an error has occurred. */
 static bool try_complete(struct delete_part *part, struct replica *replica)
 {
-    int16_t error = replica_check(replica, -1, true);
+    enum kafka_error error = replica_check(replica, -1, true);
     if (error != KAFKA_NONE) {
         fail(part, error);
         return true;
@@ -122,11 +122,11 @@ static void on_cancel(struct request *request)
 }
 
 /* The deletion cannot be undone, so it is audited without waiting for the followers. */
-static int16_t advance_log_start(struct delete_part *part, struct replica *replica)
+static enum kafka_error advance_log_start(struct delete_part *part, struct replica *replica)
 {
     struct delete_records *operation = part->operation;
     int64_t previous = replica_log(replica) != NULL ? log_start(replica_log(replica)) : INT64_MAX;
-    int16_t error = replica_delete_records(replica, &part->offset);
+    enum kafka_error error = replica_delete_records(replica, &part->offset);
     if (error == KAFKA_NONE && part->offset > previous) {
         audit_add(&operation->audit, operation->requester,
                   "deleted the records of %s-%d below offset %lld", replica_topic(replica),
@@ -138,7 +138,7 @@ static int16_t advance_log_start(struct delete_part *part, struct replica *repli
 static void delete_one(struct delete_part *part, const struct image_topic *topic, int64_t offset)
 {
     struct request *request = part->operation->request;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct replica *replica =
         api_replica(request, topic, false, part->out->partition_index, &error);
     if (topic != NULL && api_topic_internal(topic->name)) {

@@ -16,7 +16,7 @@ struct listing {
 };
 
 /* Returns 0, or a Kafka error code with a static message in *why. */
-static int16_t read_filter(struct listing *listing, const char **why)
+static enum kafka_error read_filter(struct listing *listing, const char **why)
 {
     const struct describe_client_quotas_request *body = listing->request->body;
     FOR_EACH_ITEM(c, body->components) {

@@ -19,7 +19,7 @@ struct pages {
     struct topic_cursor all_topics;
     /* The requested names in order, and the error of each one that is denied. */
     struct wire_str *names;
-    int16_t *denied;
+    enum kafka_error *denied;
     int32_t steps;
 };
 
@@ -63,7 +63,7 @@ static response_topic *add_topic_entry(struct pages *pages, struct wire_str name
     return out;
 }
 
-static void add_rejected(struct pages *pages, struct wire_str name, int16_t error)
+static void add_rejected(struct pages *pages, struct wire_str name, enum kafka_error error)
 {
     response_topic *out = add_topic_entry(pages, name);
     out->error_code = error;
@@ -187,7 +187,7 @@ static bool lists_cursor_topic(const struct describe_topic_partitions_request *b
 }
 
 /* The response has no top-level error code, so each requested topic carries the error. */
-static void reject_all(struct pages *pages, int16_t error)
+static void reject_all(struct pages *pages, enum kafka_error error)
 {
     const struct describe_topic_partitions_request *body = pages->request->body;
     for (int32_t i = 0; i < body->topics.count; i++) {

@@ -30,7 +30,8 @@ enum {
     DECODED_MIN_BYTES = 1 << 20
 };
 
-int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why)
+enum kafka_error request_decode_header(struct request *request, struct wire_in *in,
+                                       struct err_text *why)
 {
     struct wire_request_header *header = &request->header;
     enum err error = wire_get_request_header(in, header);
@@ -117,7 +118,8 @@ static bool has_too_many_entries(const struct request *request, const struct wir
            wire_value_count_nested(body, LONG_NAME_BYTES) > limit;
 }
 
-static int16_t reject_large_request(const struct wire_api *api, int64_t limit, struct err_text *why)
+static enum kafka_error reject_large_request(const struct wire_api *api, int64_t limit,
+                                             struct err_text *why)
 {
     err_set(why,
             "the %s request has too many entries (the limit is %lld, or fewer with long names); "
@@ -126,7 +128,8 @@ static int16_t reject_large_request(const struct wire_api *api, int64_t limit, s
     return KAFKA_INVALID_REQUEST;
 }
 
-int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why)
+enum kafka_error request_decode_body(struct request *request, struct wire_in *in,
+                                     struct err_text *why)
 {
     const struct wire_api *api = wire_api_of(request->header.api_key);
     request->body = arena_alloc(&request->arena, wire_message_size(api->request));

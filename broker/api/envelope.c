@@ -14,7 +14,7 @@
 #include "common/wire/messages.h"
 
 /* Replaces the request with the embedded one. Returns 0 or the error code for the Envelope. */
-static int16_t open_envelope(struct request *request, struct err_text *why)
+static enum kafka_error open_envelope(struct request *request, struct err_text *why)
 {
     const struct envelope_request *outer = request->body;
     struct wire_bytes address = outer->client_host_address;
@@ -50,7 +50,7 @@ void api_envelope(struct request *request)
     request_reset_authorization(request);
     request->envelope = arena_dup(&request->arena, &request->header, sizeof request->header);
     request->envelope_row = request->row;
-    int16_t error = open_envelope(request, &why);
+    enum kafka_error error = open_envelope(request, &why);
     if (error != KAFKA_NONE) {
         /* The forwarding broker logs the failure as a warning. */
         env_debug(request->api->env, "rejected an Envelope request: %s", why.text);

@@ -128,14 +128,14 @@ static void on_cancel(struct request *request)
     }
 }
 
-static void respond_error(struct request *request, int16_t error)
+static void respond_error(struct request *request, enum kafka_error error)
 {
     struct fetch_response *response = api_response(request);
     response->error_code = request->last_error = error;
     request_respond(request, response);
 }
 
-void fetch_abort(struct fetch *fetch, int16_t error)
+void fetch_abort(struct fetch *fetch, enum kafka_error error)
 {
     struct request *request = fetch->poll.request;
     ASSERT(fetch->set->session != NULL);
@@ -166,7 +166,7 @@ void fetch_respond_within(struct fetch_part *part, int32_t delay_ms)
     long_poll_shorten(&part->set->fetch->poll, delay_ms);
 }
 
-void fetch_error(struct fetch_part *part, int16_t error)
+void fetch_error(struct fetch_part *part, enum kafka_error error)
 {
     part->result->out.error_code = error;
     part->result->out.high_watermark = -1;
@@ -222,7 +222,7 @@ static bool is_authorized(const struct fetch_part *part, const struct image_topi
 static struct replica *check_partition(struct fetch *fetch, struct fetch_part *part)
 {
     struct request *request = fetch->poll.request;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     bool existed = list_empty(&part->touched) ? part->sent_high_watermark >= 0
                                               : part->result->out.error_code == KAFKA_NONE;
     if (list_empty(&part->touched)) {
@@ -603,7 +603,7 @@ void api_fetch(struct request *request)
     }
     const struct fetch_request *body = request->body;
     struct fetch_set *set = NULL;
-    int16_t error = fetch_session_resolve(request, &set);
+    enum kafka_error error = fetch_session_resolve(request, &set);
     if (error != KAFKA_NONE) {
         respond_error(request, error);
         return;

@@ -111,7 +111,7 @@ bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_s
 struct request *fetch_part_request(const struct fetch_part *part);
 /* Sets a partition error and forces an immediate response. The next request rechecks the
  * partition. */
-void fetch_error(struct fetch_part *part, int16_t error);
+void fetch_error(struct fetch_part *part, enum kafka_error error);
 /* Makes the Fetch request complete as soon as its remaining partitions have been checked, even if
  * min_bytes has not been reached. */
 void fetch_respond_now(struct fetch_part *part);
@@ -121,7 +121,7 @@ void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
 void fetch_wake(struct fetch *fetch);
 /* Completes the fetch with a top-level error and no partitions. The session's next request
  * reports the changes that it had found. */
-void fetch_abort(struct fetch *fetch, int16_t error);
+void fetch_abort(struct fetch *fetch, enum kafka_error error);
 
 /* Returns the response, in the request's arena, and moves the partitions' records into it. For an
  * incremental fetch, `checked` links the partitions that may have changed through `touched`.
@@ -146,7 +146,7 @@ bool fetch_reads_committed(const struct request *request);
 /* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
  * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
  * earlier request of the same session is completed without partitions. */
-int16_t fetch_session_resolve(struct request *request, struct fetch_set **set);
+enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set **set);
 /* Removes the session from the cache. Its set must not be used afterwards. */
 void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
 void fetch_sessions_count_check(struct fetch_sessions *all);

@@ -81,7 +81,7 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
     bool any_replica = fetch_part_request(part)->header.api_version >= ANY_REPLICA_VERSION;
     bool is_leader = replica_leader_id(replica) == fetch_part_request(part)->api->broker_id;
     replica_prioritize(replica);
-    int16_t error =
+    enum kafka_error error =
         replica_check(replica, part->requested.current_leader_epoch, is_leader || !any_replica);
     if (error != KAFKA_NONE) {
         fetch_error(part, error);

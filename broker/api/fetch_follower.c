@@ -54,7 +54,8 @@ static void schedule_recheck(struct fetch_part *part)
 
 /* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either
  * broker's metadata may simply be out of date. */
-static int16_t validate_follower(const struct request *request, const struct replica_fetch *fetch)
+static enum kafka_error validate_follower(const struct request *request,
+                                          const struct replica_fetch *fetch)
 {
     const struct image_broker *broker = image_broker(request->api->image, fetch->replica_id);
     if (broker == NULL) {
@@ -95,7 +96,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     struct replica_fetch *fetch = &part->result->follower;
     struct fetch_response_partition *out = &part->result->out;
     fill_replica_fetch(part);
-    int16_t error = validate_follower(fetch_part_request(part), fetch);
+    enum kafka_error error = validate_follower(fetch_part_request(part), fetch);
     if (error != KAFKA_NONE) {
         fetch_error(part, error);
         return false;

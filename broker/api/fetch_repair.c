@@ -15,7 +15,7 @@ bool fetch_is_repair(const struct request *request)
 
 bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
 {
-    int16_t error = replica_check(replica, -1, false);
+    enum kafka_error error = replica_check(replica, -1, false);
     if (error != KAFKA_NONE) {
         fetch_error(part, error);
         return false;

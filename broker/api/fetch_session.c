@@ -440,8 +440,8 @@ static bool update_session(const struct fetch_sessions *cache, struct fetch_sess
     return growth <= 0 || has_memory(cache, session->owner->account, growth);
 }
 
-static int16_t continue_session(struct fetch_sessions *cache, const struct request *request,
-                                struct fetch_set **set)
+static enum kafka_error continue_session(struct fetch_sessions *cache,
+                                         const struct request *request, struct fetch_set **set)
 {
     const struct fetch_request *body = request->body;
     struct fetch_session *session = find_own(cache, request);
@@ -478,7 +478,7 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
     return KAFKA_NONE;
 }
 
-int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
+enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set **set)
 {
     const struct fetch_request *body = request->body;
     struct fetch_sessions *cache = request->api->fetch_sessions;

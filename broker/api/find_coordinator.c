@@ -10,8 +10,8 @@ enum { BATCHED_SINCE = 4, SHARE_SINCE = 6 };
 typedef struct find_coordinator_response_coordinator coordinator_result;
 
 /* Authorizes and validates a key, and gives a share partition's key its canonical form. */
-static int16_t check_key(struct request *request, struct wire_str *key, int8_t key_type,
-                         const char **message)
+static enum kafka_error check_key(struct request *request, struct wire_str *key, int8_t key_type,
+                                  const char **message)
 {
     if (key_type == COORDINATOR_GROUP || key_type == COORDINATOR_TRANSACTION) {
         *message = "not authorized: Describe is required on the group or transactional id";
@@ -23,7 +23,8 @@ static int16_t check_key(struct request *request, struct wire_str *key, int8_t k
         *message = "this version of FindCoordinator does not have that key type";
         return KAFKA_INVALID_REQUEST;
     }
-    int16_t denied = api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    enum kafka_error denied =
+        api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
     if (denied != KAFKA_NONE) {
         *message = "not authorized: ClusterAction is required on the cluster";
         return denied;

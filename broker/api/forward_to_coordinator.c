@@ -66,7 +66,8 @@ void api_group_deletion_call(struct request *request)
     api_group_call(request);
 }
 
-static int16_t authorize_described_topic(struct coordinator_call *call, struct wire_str topic)
+static enum kafka_error authorize_described_topic(struct coordinator_call *call,
+                                                  struct wire_str topic)
 {
     return api_authorize(call->ctx, ACL_DESCRIBE, ACL_TOPIC, topic);
 }
@@ -126,7 +127,7 @@ void api_write_txn_markers(struct request *request)
 void api_init_producer_id(struct request *request)
 {
     const struct init_producer_id_request *body = request->body;
-    int16_t denied =
+    enum kafka_error denied =
         body->transactional_id.size >= 0
             ? api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id)
             : api_authorize_idempotence(request);
@@ -142,7 +143,7 @@ void api_init_producer_id(struct request *request)
     }
 }
 
-static int16_t authorize_added_topic(struct coordinator_call *call, struct wire_str topic)
+static enum kafka_error authorize_added_topic(struct coordinator_call *call, struct wire_str topic)
 {
     return api_topic_internal(wire_str_dup(call->arena, topic))
                ? KAFKA_TOPIC_AUTHORIZATION_FAILED

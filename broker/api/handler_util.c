@@ -31,7 +31,7 @@ const struct image_topic *api_topic(const struct image *image, struct wire_str n
 }
 
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
-                            int32_t partition, int16_t *error)
+                            int32_t partition, enum kafka_error *error)
 {
     *error = KAFKA_NONE;
     if (topic == NULL) {

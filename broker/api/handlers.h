@@ -21,16 +21,16 @@
 /* Allocates a response from the request's arena and sets the schema's default values. */
 void *api_response(struct request *request);
 /* Returns a response that rejects the whole request. */
-void *api_rejection(struct request *request, int16_t error, const char *message);
+void *api_rejection(struct request *request, enum kafka_error error, const char *message);
 /* Responds with an error, as wire_value_reject() describes. `message` is copied, and may be NULL.
  */
-void api_respond_error(struct request *request, int16_t error, const char *message);
+void api_respond_error(struct request *request, enum kafka_error error, const char *message);
 
 /* Returns the local replica of a partition. `topic` is NULL for an unknown topic. On failure,
  * returns NULL and sets *error to UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID (if `by_id`) or
  * NOT_LEADER_OR_FOLLOWER. */
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
-                            int32_t partition, int16_t *error);
+                            int32_t partition, enum kafka_error *error);
 /* The sequence guard keeps an idempotent producer's batches in order after a retriable error; see
  * producer_sequence_guard.c. Times come from the monotonic clock. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
@@ -39,8 +39,9 @@ uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
 bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
                            int32_t sequence, int64_t now_ms);
 /* Records the Kafka error code of a batch, which may be NONE. Returns the code for the response. */
-int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequence_guard_key *key,
-                              int32_t sequence, int16_t error, int64_t now_ms);
+enum kafka_error sequence_guard_record(struct sequence_guard *guard,
+                                       const struct sequence_guard_key *key, int32_t sequence,
+                                       enum kafka_error error, int64_t now_ms);
 /* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
 /* Lists the replicas whose broker is unreachable or whose directory is offline, in the request's
@@ -55,7 +56,7 @@ struct api_leader {
     int32_t epoch;
 };
 struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
-                                  int32_t partition, int16_t error);
+                                  int32_t partition, enum kafka_error error);
 /* Adds a hinted leader to a response's node_endpoints, unless it is listed or not reachable. */
 #define API_ADD_LEADER_ENDPOINT(request, nodes, id)                                                \
     do {                                                                                           \
@@ -94,11 +95,11 @@ bool api_is_this_node(const struct request *request, struct wire_str name);
 enum { API_SHOWN_MAX = 1024 };
 
 /* The `decide` and `edit` functions of struct access_check; see access_rules.c. */
-int16_t access_describe_config(struct request *request, void *element);
-int16_t access_replace_config(struct request *request, void *element);
-int16_t access_alter_config(struct request *request, void *element);
-int16_t access_delete_topic_name(struct request *request, void *element);
-int16_t access_delete_topic(struct request *request, void *element);
+enum kafka_error access_describe_config(struct request *request, void *element);
+enum kafka_error access_replace_config(struct request *request, void *element);
+enum kafka_error access_alter_config(struct request *request, void *element);
+enum kafka_error access_delete_topic_name(struct request *request, void *element);
+enum kafka_error access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
 
@@ -165,7 +166,7 @@ void api_voter_call(struct request *request);
 void api_quorum_call(struct request *request);
 void api_envelope(struct request *request);
 /* Completes a forwarded request with an error for the Envelope, and no embedded response. */
-void api_reject_envelope(struct request *request, int16_t error);
+void api_reject_envelope(struct request *request, enum kafka_error error);
 
 /* Sends the frame in `out`, and frees `out`. If `invalid_field` is not NULL, it names the field
  * that could not be encoded, and the connection is closed instead, unless it is a broker's that

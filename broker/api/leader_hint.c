@@ -4,7 +4,7 @@
 #include "common/wire/kafka_error.h"
 
 struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
-                                  int32_t partition, int16_t error)
+                                  int32_t partition, enum kafka_error error)
 {
     struct api_leader leader = {-1, -1};
     if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_FENCED_LEADER_EPOCH) {

@@ -114,7 +114,7 @@ static void set_epoch(const struct request *request, struct list_offsets_respons
 
 /* Returns the error for a new leader whose high watermark may be lower than one that the client has
  * already seen (KIP-207). */
-static int16_t offset_unavailable_error(const struct request *request)
+static enum kafka_error offset_unavailable_error(const struct request *request)
 {
     return request->header.api_version >= 5 ? KAFKA_OFFSET_NOT_AVAILABLE
                                             : KAFKA_LEADER_NOT_AVAILABLE;

@@ -156,7 +156,7 @@ static bool has_unsupported_id(const struct request *request)
 }
 
 static void fill_error(struct metadata_response_topic *out, struct wire_str name,
-                       const struct uuid *id, int16_t error)
+                       const struct uuid *id, enum kafka_error error)
 {
     out->name = name;
     out->topic_id = *id;
@@ -177,9 +177,9 @@ static void reject_request(struct request *request, struct metadata_response *re
 }
 
 /* Authorizes the description of a topic, and its creation if `creates` is set. */
-static int16_t authorize_topic(struct request *request, struct wire_str name, bool creates)
+static enum kafka_error authorize_topic(struct request *request, struct wire_str name, bool creates)
 {
-    int16_t error = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+    enum kafka_error error = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
     if (error == KAFKA_NONE && creates &&
         !api_is_allowed(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         return api_authorize(request, ACL_CREATE, ACL_TOPIC, name);
@@ -215,9 +215,9 @@ static bool add_next_requested_topic(struct fill *fill)
     const struct image_topic *topic = api_topic(
         request_image(request), by_id ? WIRE_STR_NULL : requested->name, &requested->topic_id);
     struct wire_str name = topic != NULL ? wire_str(topic->name) : requested->name;
-    int16_t error = topic == NULL && by_id
-                        ? KAFKA_UNKNOWN_TOPIC_ID
-                        : authorize_topic(request, name, topic == NULL && may_create);
+    enum kafka_error error = topic == NULL && by_id
+                                 ? KAFKA_UNKNOWN_TOPIC_ID
+                                 : authorize_topic(request, name, topic == NULL && may_create);
     topic = error == KAFKA_NONE ? topic : NULL;
     const struct uuid *id = topic != NULL ? &topic->id : &requested->topic_id;
     bool is_repeated = topic != NULL || by_id

@@ -92,7 +92,7 @@ static bool failed_on_isolated_leader(const struct produce *produce)
                          replicas_leader_is_isolated(replicas, &part->topic_id, part->out->index));
 }
 
-static int16_t first_error(const struct produce *produce)
+static enum kafka_error first_error(const struct produce *produce)
 {
     int at = FIND_INDEX(i, produce->part_count, produce->parts[i].out->error_code != KAFKA_NONE);
     return at >= 0 ? produce->parts[at].out->error_code : KAFKA_NONE;
@@ -182,7 +182,7 @@ static void on_appended(struct replica_append *append)
     }
 }
 
-static void cancel_appends(struct produce *produce, int16_t error)
+static void cancel_appends(struct produce *produce, enum kafka_error error)
 {
     FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
         if (part->waiting) {
@@ -232,8 +232,9 @@ static void on_cancel(struct request *request)
 
 /* Checks that a partition's records consist of exactly one batch, in a format that this Produce
  * version allows. Source: Kafka's ProduceRequest.validateRecords. */
-static int16_t check_records_field(const struct request *request,
-                                   const struct wire_records *records, const char **message)
+static enum kafka_error check_records_field(const struct request *request,
+                                            const struct wire_records *records,
+                                            const char **message)
 {
     enum { MAGIC_AT = 16 };
     struct batch batch;
@@ -299,11 +300,11 @@ static struct replica *find_leader(struct produce_part *part)
 }
 
 /* Checks a verified transactional batch immediately before it is appended. */
-static int16_t check_transactional(const struct produce_part *part, const struct replica *replica,
-                                   int32_t sequence)
+static enum kafka_error check_transactional(const struct produce_part *part,
+                                            const struct replica *replica, int32_t sequence)
 {
     const struct txn_verification *verification = &part->produce->verification;
-    int16_t error = txn_verification_recheck(verification, part->verified);
+    enum kafka_error error = txn_verification_recheck(verification, part->verified);
     /* Every version 2 transaction has a new epoch, so even an unknown producer starts at 0. */
     if (error == KAFKA_NONE && verification->level == TXN_CLIENT_V2 && sequence != 0 &&
         !log_has_producer(replica_log(replica), verification->producer_id)) {
@@ -335,7 +336,7 @@ static void append_validated(struct produce_part *part, struct replica *replica,
 
 /* Returns true if a Produce response with this error code includes the log start offset, following
  * Kafka's behaviour. */
-static bool reports_log_start(int16_t error)
+static bool reports_log_start(enum kafka_error error)
 {
     return error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_MESSAGE_TOO_LARGE &&
            error != KAFKA_RECORD_LIST_TOO_LARGE && error != KAFKA_CORRUPT_MESSAGE &&
@@ -375,7 +376,7 @@ static void complete_next_part(struct produce *produce, const struct validation_
     /* An unknown topic id precedes authorization, and all clients share the guard. */
     if (idempotent &&
         (append->error != KAFKA_UNKNOWN_TOPIC_ID || api_may_write_any_topic(produce->request))) {
-        int16_t error =
+        enum kafka_error error =
             sequence_guard_record(&api->sequence_guard, &key, sequence, append->error, now_ms);
         append->message = error != append->error ? retry_in_order : append->message;
         append->error = error;
@@ -479,7 +480,7 @@ static void process_parts(struct produce *produce, size_t budget)
 
 /* Runs the checks on one partition's data that do not need its log, in the same order as Kafka.
  * Returns a Kafka error code. */
-static int16_t check_part(struct produce_part *part, const struct image_topic *topic)
+static enum kafka_error check_part(struct produce_part *part, const struct image_topic *topic)
 {
     const struct request *request = part->produce->request;
     const struct produce_request *body = request->body;
@@ -499,11 +500,12 @@ static int16_t check_part(struct produce_part *part, const struct image_topic *t
 }
 
 /* Returns 0 or the error for all partitions of a topic. `topic` is NULL if it does not exist. */
-static int16_t authorize_topic(const struct request *request, const struct image_topic *topic,
-                               struct wire_str name, bool by_id)
+static enum kafka_error authorize_topic(const struct request *request,
+                                        const struct image_topic *topic, struct wire_str name,
+                                        bool by_id)
 {
     const struct produce_request *body = request->body;
-    int16_t error =
+    enum kafka_error error =
         body->transactional_id.size < 0
             ? KAFKA_NONE
             : api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id);
@@ -540,7 +542,7 @@ static void create_parts(struct produce *produce)
         const struct image_topic *topic =
             by_id ? image_topic_by_id(request->api->image, &in->topic_id)
                   : api_topic(request->api->image, in->name, NULL);
-        int16_t denied = authorize_topic(request, topic, in->name, by_id);
+        enum kafka_error denied = authorize_topic(request, topic, in->name, by_id);
         is_authorized &= denied == KAFKA_NONE;
         uint64_t topic_key = sequence_guard_hash_topic(in->name, &in->topic_id);
         out->name = in->name;
@@ -568,7 +570,7 @@ static void create_parts(struct produce *produce)
 
 /* Lists the partitions with transactional batches in produce->verification. Returns an error for
  * the whole request. */
-static int16_t collect_transactional(struct produce *produce)
+static enum kafka_error collect_transactional(struct produce *produce)
 {
     struct txn_verification *verification = &produce->verification;
     FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
@@ -606,7 +608,8 @@ static void on_verified(struct txn_verification *verification)
     struct produce *produce = CONTAINER_OF(verification, struct produce, verification);
     struct request *request = produce->request;
     FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
-        int16_t error = part->verified != NULL ? part->verified->error : part->append.error;
+        enum kafka_error error =
+            part->verified != NULL ? part->verified->error : part->append.error;
         if (error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
             (error == KAFKA_CONCURRENT_TRANSACTIONS && verification->level != TXN_CLIENT_V2)) {
             error = KAFKA_NOT_ENOUGH_REPLICAS; /* Every producer retries this error. */
@@ -630,7 +633,7 @@ static void verify_and_process(struct produce *produce)
                                   : version == 11 ? TXN_CLIENT_ABORTABLE
                                                   : TXN_CLIENT_ORIGINAL;
     produce->verification.done = on_verified;
-    int16_t error = collect_transactional(produce);
+    enum kafka_error error = collect_transactional(produce);
     for (int32_t i = 0; error != KAFKA_NONE && i < produce->part_count; i++) {
         produce->parts[i].append.error = error;
         produce->parts[i].append.message = "transactional batches need a transactional id, and "

@@ -68,8 +68,9 @@ bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_g
     return entry != NULL && sequence > entry->lowest_sequence;
 }
 
-int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequence_guard_key *key,
-                              int32_t sequence, int16_t error, int64_t now_ms)
+enum kafka_error sequence_guard_record(struct sequence_guard *guard,
+                                       const struct sequence_guard_key *key, int32_t sequence,
+                                       enum kafka_error error, int64_t now_ms)
 {
     struct sequence_guard_entry *entry = find(guard, key, now_ms);
     if (error != KAFKA_NONE && kafka_error_retriable(error)) {

@@ -195,7 +195,7 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
     complete_request(request, NULL);
 }
 
-void api_reject_envelope(struct request *request, int16_t error)
+void api_reject_envelope(struct request *request, enum kafka_error error)
 {
     request_reset_authorization(request);
     request->header = *request->envelope;
@@ -238,7 +238,7 @@ void request_respond(struct request *request, const void *response)
     request_send_encoded(request, &out, invalid_field);
 }
 
-void api_respond_error(struct request *request, int16_t error, const char *message)
+void api_respond_error(struct request *request, enum kafka_error error, const char *message)
 {
     void *response = api_response(request);
     const struct wire_api *api = wire_api_of(request->header.api_key);

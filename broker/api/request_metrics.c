@@ -103,7 +103,7 @@ void request_metrics_add_errors(const struct request *request, const int64_t *co
 }
 
 /* Returns false for success, and for errors that only reflect a client's outdated view. */
-static bool is_failure(int16_t error)
+static bool is_failure(enum kafka_error error)
 {
     switch (error) {
     case KAFKA_NONE:
@@ -120,7 +120,7 @@ static bool is_failure(int16_t error)
 }
 
 void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
-                              int16_t error)
+                              enum kafka_error error)
 {
     struct counters *counters = request->api->counters;
     if (!counters_are_detailed(counters)) {
@@ -135,7 +135,7 @@ void request_metrics_produced(const struct request *request, const struct uuid *
 }
 
 void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
-                             int16_t error, int64_t bytes)
+                             enum kafka_error error, int64_t bytes)
 {
     struct counters *counters = request->api->counters;
     if (fetch_replica_id(request) >= 0) {

@@ -16,6 +16,6 @@ void request_metrics_errors(struct request *request, const void *response);
 void request_metrics_add_errors(const struct request *request, const int64_t *counts);
 /* These count one partition of a response. `error` is its Kafka error code. */
 void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
-                              int16_t error);
+                              enum kafka_error error);
 void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
-                             int16_t error, int64_t bytes);
+                             enum kafka_error error, int64_t bytes);

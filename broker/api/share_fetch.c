@@ -39,7 +39,7 @@ struct share_call {
     const struct share_fetch_request *body;
     struct share_request attachment;
     struct share_session *session; /* NULL if it is closed, or if none could be opened. */
-    int16_t error;                 /* A top-level error that is reported after the wait. */
+    enum kafka_error error;        /* A top-level error that is reported after the wait. */
     int32_t lock_duration_ms;
     struct result **results;
     size_t result_count;
@@ -90,7 +90,7 @@ static void on_cancel(struct request *request)
     free_results(request->state);
 }
 
-static void on_abort(struct share_request *attachment, int16_t error)
+static void on_abort(struct share_request *attachment, enum kafka_error error)
 {
     struct request *request = CONTAINER_OF(attachment, struct share_call, attachment)->request;
     on_cancel(request);
@@ -163,7 +163,8 @@ static struct api_leader finish_result(struct request *request, struct result *r
         out->records.splice = &result->range;
         count_consumed(request, result);
     }
-    int16_t error = out->error_code != KAFKA_NONE ? out->error_code : out->acknowledge_error_code;
+    enum kafka_error error =
+        out->error_code != KAFKA_NONE ? out->error_code : out->acknowledge_error_code;
     struct api_leader leader =
         api_leader_hint(request, &result->key.topic_id, result->key.partition, error);
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) {
@@ -226,7 +227,7 @@ static void respond(struct share_call *call)
 /* Returns the partition's replica if this broker leads it and the client may read it. Otherwise
  * returns NULL and sets *error. */
 static struct replica *find_leader(struct request *request, const struct share_partition_key *key,
-                                   int16_t *error)
+                                   enum kafka_error *error)
 {
     const struct image_topic *topic = image_topic_by_id(request->api->image, &key->topic_id);
     struct replica *replica = NULL;

@@ -41,7 +41,7 @@ static void on_timeout(struct env_timer *timer)
                       "the log has not finished replacing the range");
 }
 
-static int16_t kafka_error_of(enum err error)
+static enum kafka_error kafka_error_of(enum err error)
 {
     switch ((int)error) {
     case ERR_NONE:
@@ -109,7 +109,7 @@ void api_skip_damage(struct request *request)
                           "the topic has been deleted and recreated");
         return;
     }
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct replica *replica = api_replica(request, topic, false, body->partition, &error);
     if (replica == NULL || replica_log(replica) == NULL) {
         api_respond_error(request, replica == NULL ? error : KAFKA_KAFKA_STORAGE_ERROR,

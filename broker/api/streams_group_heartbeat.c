@@ -15,8 +15,9 @@
 enum { PROBLEMS_SHOWN_MAX = 3, ERROR_SHOWN_MAX_BYTES = 2048 };
 
 /* Calls `check` for each topic of the request's topology, until it returns an error. */
-static int16_t check_topics(struct request *request,
-                            int16_t (*check)(struct request *request, struct wire_str topic))
+static enum kafka_error check_topics(struct request *request,
+                                     enum kafka_error (*check)(struct request *request,
+                                                               struct wire_str topic))
 {
     static const char *const lists[] = {"source_topics", "repartition_sink_topics",
                                         "repartition_source_topics", "state_changelog_topics"};
@@ -28,7 +29,7 @@ static int16_t check_topics(struct request *request,
         wire_value_of(&wire_streams_group_heartbeat_request, 0, request->body), "topology");
     topology.at = body->topology; /* The field is a pointer. */
     struct wire_value subtopologies = wire_value_field(topology, "subtopologies");
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (int32_t s = 0; error == KAFKA_NONE && s < wire_value_count(subtopologies); s++) {
         for (size_t k = 0; k < ARRAY_LENGTH(lists); k++) {
             struct wire_value list = wire_value_field(wire_value_item(subtopologies, s), lists[k]);
@@ -40,7 +41,7 @@ static int16_t check_topics(struct request *request,
     return error;
 }
 
-static int16_t check_name(struct request *request, struct wire_str topic)
+static enum kafka_error check_name(struct request *request, struct wire_str topic)
 {
     struct coordinator_call *call = request->state;
     struct streams_group_heartbeat_response *response = call->response;
@@ -56,7 +57,7 @@ static int16_t check_name(struct request *request, struct wire_str topic)
     return KAFKA_STREAMS_INVALID_TOPOLOGY;
 }
 
-static int16_t check_rights(struct request *request, struct wire_str topic)
+static enum kafka_error check_rights(struct request *request, struct wire_str topic)
 {
     return api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, topic);
 }

@@ -12,7 +12,7 @@ struct txn_offset_commit {
     struct txn_verified_partition partition;
 };
 
-static void submit(struct request *request, int16_t error)
+static void submit(struct request *request, enum kafka_error error)
 {
     struct coordinator_call *call = api_coordinator_call(request);
     call->rejection = error;
@@ -24,7 +24,7 @@ static void on_verified(struct txn_verification *verification)
     struct txn_offset_commit *commit =
         CONTAINER_OF(verification, struct txn_offset_commit, verification);
     struct request *request = commit->request;
-    int16_t error = commit->partition.error;
+    enum kafka_error error = commit->partition.error;
     submit(request, error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_KAFKA_STORAGE_ERROR
                         ? KAFKA_NOT_COORDINATOR
                         : error);
@@ -55,7 +55,7 @@ void api_txn_offset_commit(struct request *request)
     const struct txn_offset_commit_request *body = request->body;
     struct api_context *api = request->api;
     int16_t version = request->header.api_version;
-    int16_t error;
+    enum kafka_error error;
     const struct coordinator_shard *shard =
         coordinator_shard_for(groups_coordinator(api->groups), body->group_id, &error);
     if (shard == NULL || !names_existing_partition(request)) {

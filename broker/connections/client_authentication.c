@@ -98,7 +98,7 @@ static void disconnect(struct authentication *auth, const char *why)
     conn_close(auth->conn, LOGGER_DEBUG, why, false);
 }
 
-static void respond_to_handshake(struct request *request, int16_t error)
+static void respond_to_handshake(struct request *request, enum kafka_error error)
 {
     struct setting_list names =
         sasl_enabled_mechanisms(request->api->settings, request->context.listener_name);

@@ -147,7 +147,7 @@ static bool accept_codes(struct api_call *call, const struct acl *acls, size_t c
     return true;
 }
 
-void create_acls_reject(struct api_call *call, int16_t error, const char *message)
+void create_acls_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct create_acls_request *request = call->request;
     struct create_acls_response *response = call->response;
@@ -237,7 +237,7 @@ void create_acls_handle(struct controller *controller, struct api_call *call,
     }
 }
 
-void delete_acls_reject(struct api_call *call, int16_t error, const char *message)
+void delete_acls_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct delete_acls_request *request = call->request;
     struct delete_acls_response *response = call->response;

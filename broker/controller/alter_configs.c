@@ -13,8 +13,9 @@ enum { RESOURCE_CONFIGS_MAX = 1000, RESOURCE_CONFIG_BYTES_MAX = 1 << 20 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-int16_t config_check(const struct controller *controller, enum image_resource type,
-                     const char *name, const char *key, const char *value, struct err_text *text)
+enum kafka_error config_check(const struct controller *controller, enum image_resource type,
+                              const char *name, const char *key, const char *value,
+                              struct err_text *text)
 {
     const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     size_t value_bytes = wire_str_encoded_size(wire_str(value));
@@ -30,16 +31,17 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
                         "metadata.version=30",
                         key);
     }
-    int16_t error = elr_check_config(controller->image, type, name, key, value, text);
+    enum kafka_error error = elr_check_config(controller->image, type, name, key, value, text);
     if (error != 0 || hooks->check == NULL) {
         return error;
     }
     return hooks->check(hooks->ctx, type, name, key, value, text);
 }
 
-int16_t configs_check_combination(const struct controller *controller, enum image_resource type,
-                                  const char *name, const struct record_list *records, size_t from,
-                                  struct err_text *text)
+enum kafka_error configs_check_combination(const struct controller *controller,
+                                           enum image_resource type, const char *name,
+                                           const struct record_list *records, size_t from,
+                                           struct err_text *text)
 {
     const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     if (hooks->check_combination == NULL || records->count == from) {
@@ -50,12 +52,12 @@ int16_t configs_check_combination(const struct controller *controller, enum imag
         return ERR_FAIL(text, KAFKA_UNKNOWN_SERVER_ERROR,
                         "internal controller error; see the controller's log for details");
     }
-    int16_t error = hooks->check_combination(hooks->ctx, next_image, type, name, text);
+    enum kafka_error error = hooks->check_combination(hooks->ctx, next_image, type, name, text);
     image_free(next_image);
     return error;
 }
 
-int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text)
+enum kafka_error config_check_size(int32_t count, size_t bytes, struct err_text *text)
 {
     if (count > RESOURCE_CONFIGS_MAX || bytes > RESOURCE_CONFIG_BYTES_MAX) {
         return ERR_FAIL(
@@ -66,7 +68,7 @@ int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text)
     return 0;
 }
 
-int16_t config_check_name(struct wire_str key, struct err_text *text)
+enum kafka_error config_check_name(struct wire_str key, struct err_text *text)
 {
     if (key.size <= 0) {
         return ERR_FAIL(text, KAFKA_INVALID_CONFIG, "the config name must not be empty");
@@ -92,7 +94,7 @@ struct change {
     struct bytes changed; /* an array of struct image_config, one for each record */
 };
 
-static int16_t check_broker(struct change *change)
+static enum kafka_error check_broker(struct change *change)
 {
     const struct image *image = change->controller->image;
     long id = strtol(change->name, NULL, 10);
@@ -122,7 +124,7 @@ static struct wire_str resource_key(struct arena *arena, int8_t type, struct wir
 }
 
 /* Validates the resource's type and name. A repeated resource is ambiguous and is rejected. */
-static int16_t check_resource(struct change *change, const struct duplicates *duplicates)
+static enum kafka_error check_resource(struct change *change, const struct duplicates *duplicates)
 {
     struct wire_str key = resource_key(change->call->arena, (int8_t)change->type, change->resource);
     if (duplicates_contain(duplicates, key)) {
@@ -202,8 +204,8 @@ static bool is_list(const struct change *change, const char *key)
 }
 
 /* Rejects repeated keys, unknown operations and null values. */
-static int16_t check_entry(struct change *change, struct wire_str key, enum operation operation,
-                           struct wire_str value)
+static enum kafka_error check_entry(struct change *change, struct wire_str key,
+                                    enum operation operation, struct wire_str value)
 {
     const char *name = key.size > 0 ? wire_str_dup(change->call->arena, key) : "";
     if (!name_set_add(&change->keys, name, strlen(name) + 1)) {
@@ -237,8 +239,8 @@ static void add_change(struct change *change, const char *key, const char *value
 
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
  * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
-static int16_t apply_entry(struct change *change, struct wire_str key, enum operation operation,
-                           struct wire_str value)
+static enum kafka_error apply_entry(struct change *change, struct wire_str key,
+                                    enum operation operation, struct wire_str value)
 {
     struct arena *arena = change->call->arena;
     RETURN_IF_ERROR(config_check_name(key, &change->text));
@@ -270,7 +272,7 @@ static const char *resource_noun(enum image_resource type)
                                                    : "resource";
 }
 
-static int16_t check_resource_name(struct change *change)
+static enum kafka_error check_resource_name(struct change *change)
 {
     if ((change->type == IMAGE_RESOURCE_GROUP || change->type == IMAGE_RESOURCE_CLIENT_METRICS) &&
         change->resource.size <= 0) {
@@ -289,7 +291,7 @@ struct entry {
     struct wire_str value;
 };
 
-static int16_t check_list_operation(struct change *change, const struct entry *entry)
+static enum kafka_error check_list_operation(struct change *change, const struct entry *entry)
 {
     const char *name = entry->key.size > 0 ? wire_str_dup(change->call->arena, entry->key) : "";
     if ((entry->operation == APPEND || entry->operation == SUBTRACT) && !is_list(change, name)) {
@@ -302,12 +304,12 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 /* Validates the config entries of one resource and generates their records. Each check runs on all
  * entries before the next check starts, so that a request with several mistakes gets the same error
  * code as from Kafka. */
-static int16_t apply_entries(struct change *change, const struct duplicates *duplicates,
-                             const struct entry *entries, int32_t count)
+static enum kafka_error apply_entries(struct change *change, const struct duplicates *duplicates,
+                                      const struct entry *entries, int32_t count)
 {
     size_t bytes = ARRAY_SUM(size_t, entry, entries, count,
                              entry->value.size > 0 ? (size_t)entry->value.size : 0);
-    int16_t error = check_resource(change, duplicates);
+    enum kafka_error error = check_resource(change, duplicates);
     error = error != 0 ? error : config_check_size(count, bytes, &change->text);
     for (int32_t i = 0; i < count && error == 0; i++) {
         error = check_entry(change, entries[i].key, entries[i].operation, entries[i].value);
@@ -325,13 +327,14 @@ static int16_t apply_entries(struct change *change, const struct duplicates *dup
     return error;
 }
 
-static int16_t check_combination(struct change *change)
+static enum kafka_error check_combination(struct change *change)
 {
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return 0;
     }
-    int16_t error = configs_check_combination(change->controller, change->type, change->name,
-                                              change->records, change->first_record, &change->text);
+    enum kafka_error error =
+        configs_check_combination(change->controller, change->type, change->name, change->records,
+                                  change->first_record, &change->text);
     if (error == 0 && change->type == IMAGE_RESOURCE_TOPIC &&
         image_topic_by_name(change->controller->image, change->name) == NULL) {
         return ERR_FAIL(&change->text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %s does not exist",
@@ -341,21 +344,21 @@ static int16_t check_combination(struct change *change)
 }
 
 /* This is the last check, because it charges the change to the policies' totals. */
-static int16_t apply_policies(struct change *change)
+static enum kafka_error apply_policies(struct change *change)
 {
     const struct image *image = change->controller->image;
     struct policy_topic before = policy_topic_of(image, image_topic_by_name(image, change->name));
     struct policy_topic after = before;
     after.changes.items = (void *)change->changed.data;
     after.changes.count = (int32_t)(change->changed.size / sizeof *after.changes.items);
-    int16_t error = policies_check(change->controller, &before, &after, &change->text);
+    enum kafka_error error = policies_check(change->controller, &before, &after, &change->text);
     if (error == 0) {
         policies_charge(change->controller, &before, &after);
     }
     return error;
 }
 
-static void log_result(const struct change *change, int16_t error, bool validate_only)
+static void log_result(const struct change *change, enum kafka_error error, bool validate_only)
 {
     const char *kind = resource_noun(change->type);
     if (error != 0) {
@@ -370,7 +373,7 @@ static void log_result(const struct change *change, int16_t error, bool validate
 /* AlterConfigs replaces all configs of a resource, so this deletes the configs that the request
  * omits. It fails if that would delete the cluster-wide min.insync.replicas while eligible leader
  * replicas (ELR) are enabled. */
-static int16_t delete_omitted_configs(struct change *change)
+static enum kafka_error delete_omitted_configs(struct change *change)
 {
     const struct image_configs *current =
         image_configs(change->controller->image, change->type, change->name);
@@ -388,7 +391,8 @@ static int16_t delete_omitted_configs(struct change *change)
 
 /* Logs the outcome for one resource, and discards its records on an error or with validate_only.
  * Returns the error message for the response. */
-static struct wire_str finish_resource(struct change *change, int16_t error, bool validate_only)
+static struct wire_str finish_resource(struct change *change, enum kafka_error error,
+                                       bool validate_only)
 {
     log_result(change, error, validate_only);
     bytes_free(&change->summary);
@@ -407,7 +411,7 @@ struct resource {
     struct wire_str name;
     struct entry *entries;
     int32_t entry_count;
-    int16_t *error_code;
+    enum kafka_error *error_code;
     struct wire_str *error_message;
     size_t bytes; /* The result of config_bytes(). */
 };
@@ -493,7 +497,7 @@ static void alter_resources(struct controller *controller, struct api_call *call
             .records = records,
             .first_record = records->count,
         };
-        int16_t error =
+        enum kafka_error error =
             apply_entries(&change, &p->duplicates, resource->entries, resource->entry_count);
         if (error == 0 && call->api_key == WIRE_ALTER_CONFIGS) {
             error = delete_omitted_configs(&change);
@@ -548,7 +552,7 @@ static void alter_resources(struct controller *controller, struct api_call *call
         return resources;                                                                          \
     }                                                                                              \
                                                                                                    \
-    void api##_reject(struct api_call *call, int16_t error, const char *message)                   \
+    void api##_reject(struct api_call *call, enum kafka_error error, const char *message)          \
     {                                                                                              \
         const struct api##_request *request = call->request;                                       \
         const struct resource *resources = api##_prepare(call);                                    \

@@ -42,7 +42,8 @@ struct isr_update {
 
 DEFINE_REJECT_CODE(alter_partition)
 
-static int16_t reject_partition(struct isr_update *isr_update, int16_t error, const char *reason)
+static enum kafka_error reject_partition(struct isr_update *isr_update, enum kafka_error error,
+                                         const char *reason)
 {
     ASSERT(error != 0);
     if (isr_update->rejected++ == 0) {
@@ -51,8 +52,9 @@ static int16_t reject_partition(struct isr_update *isr_update, int16_t error, co
     return error;
 }
 
-static int16_t check_epochs(struct isr_update *isr_update, const struct image_partition *current,
-                            const struct alter_partition_request_partition *requested)
+static enum kafka_error check_epochs(struct isr_update *isr_update,
+                                     const struct image_partition *current,
+                                     const struct alter_partition_request_partition *requested)
 {
     const struct alter_partition_request *request = isr_update->call->request;
     if (requested->leader_epoch > current->leader_epoch ||
@@ -75,8 +77,9 @@ static int16_t check_epochs(struct isr_update *isr_update, const struct image_pa
     return 0;
 }
 
-static int16_t check_isr(struct isr_update *isr_update, const struct image_partition *current,
-                         struct image_ids isr, int8_t recovery)
+static enum kafka_error check_isr(struct isr_update *isr_update,
+                                  const struct image_partition *current, struct image_ids isr,
+                                  int8_t recovery)
 {
     if (isr.count <= 0) {
         return reject_partition(isr_update, KAFKA_INVALID_REQUEST, "the proposed ISR is empty");
@@ -120,8 +123,9 @@ static bool directory_is_offline(const struct image_partition *current,
 
 /* Returns 0 if broker `id` may be in the ISR, and INELIGIBLE_REPLICA otherwise. `epoch` is that
  * broker's epoch as reported by the partition leader, or -1 if it is unknown. */
-static int16_t check_member(struct isr_update *isr_update, const struct image_partition *current,
-                            int32_t id, int64_t epoch)
+static enum kafka_error check_member(struct isr_update *isr_update,
+                                     const struct image_partition *current, int32_t id,
+                                     int64_t epoch)
 {
     const struct image_broker *broker = image_broker(isr_update->controller->image, id);
     if (broker == NULL) {
@@ -166,12 +170,13 @@ static struct image_ids requested_isr(const struct isr_update *isr_update,
     return (struct image_ids){ids, count};
 }
 
-static int16_t check_proposal(struct isr_update *isr_update, const struct image_partition *current,
-                              const struct alter_partition_request_partition *requested,
-                              struct image_ids isr)
+static enum kafka_error check_proposal(struct isr_update *isr_update,
+                                       const struct image_partition *current,
+                                       const struct alter_partition_request_partition *requested,
+                                       struct image_ids isr)
 {
     ASSERT(current->partition == requested->partition_index);
-    int16_t error = check_epochs(isr_update, current, requested);
+    enum kafka_error error = check_epochs(isr_update, current, requested);
     if (error == 0) {
         error = check_isr(isr_update, current, isr, requested->leader_recovery_state);
     }
@@ -189,9 +194,9 @@ static int16_t check_proposal(struct isr_update *isr_update, const struct image_
     return error;
 }
 
-static int16_t alter_isr(struct isr_update *isr_update,
-                         const struct alter_partition_request_partition *requested,
-                         struct alter_partition_response_partition *out)
+static enum kafka_error alter_isr(struct isr_update *isr_update,
+                                  const struct alter_partition_request_partition *requested,
+                                  struct alter_partition_response_partition *out)
 {
     const struct image_topic *topic = isr_update->topic;
     int32_t id = requested->partition_index;

@@ -101,7 +101,8 @@ static void move_replica(struct assignment *assignment, const struct image_topic
     (void)partition_change_add(&change, assignment->records, &after);
 }
 
-static int16_t assign(struct assignment *assignment, const struct image_topic *topic, int32_t id)
+static enum kafka_error assign(struct assignment *assignment, const struct image_topic *topic,
+                               int32_t id)
 {
     if (topic == NULL) {
         return KAFKA_UNKNOWN_TOPIC_ID;
@@ -135,7 +136,7 @@ static void assign_topic(struct assignment *assignment, const requested_topic *r
     ITEMS_NEW(assignment->call->arena, result->partitions, count);
     for (int32_t i = 0; i < count; i++) {
         int32_t id = requested->partitions.items[i].partition_index;
-        int16_t error = assign(assignment, topic, id);
+        enum kafka_error error = assign(assignment, topic, id);
         result->partitions.items[i].partition_index = id;
         result->partitions.items[i].error_code = error;
         assignment->rejected += error != 0;

@@ -116,8 +116,8 @@ static int32_t find_node_of(const struct controller *controller, const char *pri
     return -1;
 }
 
-static int16_t check_block(const struct controller *controller, const char *principal,
-                           struct err_text *why)
+static enum kafka_error check_block(const struct controller *controller, const char *principal,
+                                    struct err_text *why)
 {
     if (strncmp(principal, "User:", 5) != 0 || principal[5] == '\0' ||
         strcmp(principal, "User:*") == 0 || strlen(principal) > PRINCIPAL_MAX_BYTES) {
@@ -155,7 +155,7 @@ void block_principal_handle(struct controller *controller, struct api_call *call
     bool is_blocked =
         stored_table_get(controller->image, STORED_BLOCKED_PRINCIPALS, principal) != NULL;
     struct err_text why;
-    int16_t error =
+    enum kafka_error error =
         is_blocked || request->unblock ? KAFKA_NONE : check_block(controller, principal, &why);
     if (error != KAFKA_NONE) {
         block_principal_reject(call, error, arena_strdup(call->arena, why.text));

@@ -17,8 +17,8 @@ struct alteration {
     size_t bytes; /* The size of the description. */
 };
 
-int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
-                              struct err_text *text)
+enum kafka_error mutation_quota_charge(const struct api_call *call, int32_t partitions,
+                                       struct err_text *text)
 {
     if (call->admit_mutation == NULL || call->admit_mutation(call->client, partitions)) {
         return KAFKA_NONE;
@@ -134,7 +134,7 @@ static void add_records(struct controller *controller, const struct api_call *ca
 }
 
 static void add_result(struct api_call *call, const struct alter_client_quotas_request_entry *entry,
-                       int16_t error, const char *message)
+                       enum kafka_error error, const char *message)
 {
     const struct alter_client_quotas_request *request = call->request;
     struct alter_client_quotas_response *response = call->response;
@@ -152,7 +152,7 @@ static void add_result(struct api_call *call, const struct alter_client_quotas_r
     }
 }
 
-void alter_client_quotas_reject(struct api_call *call, int16_t error, const char *message)
+void alter_client_quotas_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct alter_client_quotas_request *request = call->request;
     for (int32_t i = 0; i < request->entries.count; i++) {

@@ -52,8 +52,8 @@ struct controller_writer {
      * upgrade_kraft returns 0, or a Kafka error code with a message in `text`. If the callbacks are
      * NULL, kraft.version is always 0. */
     int16_t (*kraft_version)(void *ctx);
-    int16_t (*upgrade_kraft)(void *ctx, int32_t epoch, int16_t level, bool validate_only,
-                             struct err_text *text);
+    enum kafka_error (*upgrade_kraft)(void *ctx, int32_t epoch, int16_t level, bool validate_only,
+                                      struct err_text *text);
     /* Returns the node id of voter `index`, or -1 past the last voter. May be NULL. */
     int32_t (*voter_at)(void *ctx, int32_t index);
     /* Returns the monotonic time of the node's last Fetch of the metadata log, or -1. Only
@@ -76,12 +76,13 @@ struct controller_topic_default {
 struct controller_config_hooks {
     /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a
      * message in `text`. */
-    int16_t (*check)(void *ctx, enum image_resource type, const char *name, const char *key,
-                     const char *value, struct err_text *text);
+    enum kafka_error (*check)(void *ctx, enum image_resource type, const char *name,
+                              const char *key, const char *value, struct err_text *text);
     /* Validates the combination of all configs of a topic or group. `image` includes the proposed
      * changes. */
-    int16_t (*check_combination)(void *ctx, const struct image *image, enum image_resource type,
-                                 const char *name, struct err_text *text);
+    enum kafka_error (*check_combination)(void *ctx, const struct image *image,
+                                          enum image_resource type, const char *name,
+                                          struct err_text *text);
     /* Returns true if the config is a list, and so supports APPEND and SUBTRACT. */
     bool (*is_list)(void *ctx, enum image_resource type, const char *key);
     /* Returns the default value of `key`, or NULL if it has none. */
@@ -162,7 +163,7 @@ void controller_deactivate(struct controller *controller);
 bool controller_handles(int16_t api_key);
 /* Fills in call->response so that the whole request fails with `error` and `message`. The
  * completion callback, call->done, is not run. */
-void controller_reject(struct api_call *call, int16_t error, const char *message);
+void controller_reject(struct api_call *call, enum kafka_error error, const char *message);
 /* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
  * records are committed. A large request takes several turns, and later ones wait for it. An
  * inactive controller responds with NOT_CONTROLLER. */

@@ -156,7 +156,7 @@ struct controller_api {
     bool uses_policies; /* See policies.h. The request must not span batches. */
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
-    void (*reject)(struct api_call *call, int16_t error, const char *message);
+    void (*reject)(struct api_call *call, enum kafka_error error, const char *message);
     /* Optional. Returns true if a response without records need not wait for a commit. */
     bool (*is_committed)(const struct controller *controller, const struct api_call *call);
     /* Optional. Runs after the request's records are appended, and may append more. */
@@ -172,9 +172,9 @@ void tasks_init(struct controller *controller);
 void tasks_enqueue(struct controller *controller, const struct controller_api *api,
                    struct api_call *call);
 /* Replaces the response with an error for the whole request. Handlers use task_reject(). */
-void call_set_error(const struct controller_api *api, struct api_call *call, int16_t error,
+void call_set_error(const struct controller_api *api, struct api_call *call, enum kafka_error error,
                     const char *message);
-void task_reject(struct api_call *call, int16_t error, const char *message);
+void task_reject(struct api_call *call, enum kafka_error error, const char *message);
 /* Completes the request with NOT_CONTROLLER. */
 void call_reject_inactive(struct controller *controller, const struct controller_api *api,
                           struct api_call *call);
@@ -399,8 +399,9 @@ bool elr_high_watermark_can_advance(const struct partition_change *change,
 void elr_add_required_configs(struct controller *controller, struct record_list *records);
 /* While ELR is enabled, rejects changing min.insync.replicas for one broker or deleting its
  * cluster-wide value. Returns 0, or INVALID_CONFIG with a message in `text`. */
-int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,
-                         const char *key, const char *value, struct err_text *text);
+enum kafka_error elr_check_config(const struct image *image, enum image_resource type,
+                                  const char *name, const char *key, const char *value,
+                                  struct err_text *text);
 
 /* unclean_recovery.c */
 
@@ -468,9 +469,10 @@ struct new_replicas {
 struct create_topics_request_topic;
 /* Adds the records of one topic as CreateTopics does, and sets *id. After an error, which `text`
  * explains, the caller must discard them. */
-int16_t create_topics_add(struct controller *controller, struct api_call *call,
-                          const struct create_topics_request_topic *requested, int32_t leader_epoch,
-                          struct record_list *records, struct uuid *id, struct err_text *text);
+enum kafka_error create_topics_add(struct controller *controller, struct api_call *call,
+                                   const struct create_topics_request_topic *requested,
+                                   int32_t leader_epoch, struct record_list *records,
+                                   struct uuid *id, struct err_text *text);
 /* Chooses replicas for new partitions of `topic`, which is NULL for a new topic. Returns false with
  * a message in `text` if too few brokers are available. */
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
@@ -523,28 +525,30 @@ bool duplicates_take_first(struct duplicates *duplicates, struct wire_str name);
 void duplicates_free(void *duplicates);
 
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
-int16_t config_check_name(struct wire_str key, struct err_text *text);
+enum kafka_error config_check_name(struct wire_str key, struct err_text *text);
 /* One resource is handled in one turn. Returns 0, or POLICY_VIOLATION with a message in `text` if a
  * request has too many configs or quotas for it. */
-int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text);
+enum kafka_error config_check_size(int32_t count, size_t bytes, struct err_text *text);
 /* Checks that a resource's configs would be consistent with each other after applying `records`
  * from index `from` onwards. Returns 0, or a Kafka error code with a message in `text`. */
-int16_t configs_check_combination(const struct controller *controller, enum image_resource type,
-                                  const char *name, const struct record_list *records, size_t from,
-                                  struct err_text *text);
+enum kafka_error configs_check_combination(const struct controller *controller,
+                                           enum image_resource type, const char *name,
+                                           const struct record_list *records, size_t from,
+                                           struct err_text *text);
 /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a message
  * in `text`. */
-int16_t config_check(const struct controller *controller, enum image_resource type,
-                     const char *name, const char *key, const char *value, struct err_text *text);
+enum kafka_error config_check(const struct controller *controller, enum image_resource type,
+                              const char *name, const char *key, const char *value,
+                              struct err_text *text);
 
 #define HANDLERS(concern)                                                                          \
     void concern##_handle(struct controller *controller, struct api_call *call,                    \
                           struct record_list *records);                                            \
-    void concern##_reject(struct api_call *call, int16_t error, const char *message)
+    void concern##_reject(struct api_call *call, enum kafka_error error, const char *message)
 
 /* Defines the reject function of an API whose response has one error code and message. */
 #define DEFINE_REJECT(concern)                                                                     \
-    void concern##_reject(struct api_call *call, int16_t error, const char *message)               \
+    void concern##_reject(struct api_call *call, enum kafka_error error, const char *message)      \
     {                                                                                              \
         struct concern##_response *response = call->response;                                      \
         response->error_code = error;                                                              \
@@ -553,7 +557,8 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
 
 /* The same for a response that has no message. */
 #define DEFINE_REJECT_CODE(concern)                                                                \
-    void concern##_reject(struct api_call *call, int16_t error, UNUSED const char *message)        \
+    void concern##_reject(struct api_call *call, enum kafka_error error,                           \
+                          UNUSED const char *message)                                              \
     {                                                                                              \
         ((struct concern##_response *)call->response)->error_code = error;                         \
     }
@@ -588,8 +593,8 @@ HANDLERS(list_partition_reassignments);
 
 /* Charges created or deleted partitions to the client's quota. Returns 0, or
  * THROTTLING_QUOTA_EXCEEDED with a message in `text`. */
-int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
-                              struct err_text *text);
+enum kafka_error mutation_quota_charge(const struct api_call *call, int32_t partitions,
+                                       struct err_text *text);
 
 /* Adds records that remove restore rows whose topic neither exists nor is held (restores.c). */
 void restores_prune(struct controller *controller, struct record_list *records);

@@ -117,7 +117,7 @@ void add_placed_partitions(struct controller *controller, const struct uuid *top
 }
 
 static void add_result(struct create_partitions_response *response, struct wire_str name,
-                       int16_t error, const char *message)
+                       enum kafka_error error, const char *message)
 {
     struct create_partitions_response_result *result =
         &response->results.items[response->results.count++];
@@ -134,7 +134,7 @@ static void allocate_results(struct api_call *call)
     response->results.count = 0;
 }
 
-void create_partitions_reject(struct api_call *call, int16_t error, const char *message)
+void create_partitions_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct create_partitions_request *request = call->request;
     allocate_results(call);
@@ -153,8 +153,9 @@ struct growth {
     struct err_text text;
 };
 
-static int16_t add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
-                                       const struct create_partitions_request_topic *requested)
+static enum kafka_error
+add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
+                        const struct create_partitions_request_topic *requested)
 {
     int32_t first = topic->partition_count;
     int32_t factor = reassign_target_count(topic->partitions[0]);
@@ -176,8 +177,8 @@ static int16_t add_assigned_partitions(struct growth *growth, const struct image
     return 0;
 }
 
-static int16_t add_partitions(struct growth *growth,
-                              const struct create_partitions_request_topic *requested)
+static enum kafka_error add_partitions(struct growth *growth,
+                                       const struct create_partitions_request_topic *requested)
 {
     struct controller *controller = growth->controller;
     const struct image_topic *topic = topic_lookup(controller->image, requested->name);
@@ -249,7 +250,7 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
     struct api_call *call = growth->call;
     const struct create_partitions_request *request = call->request;
     size_t before = growth->records->count;
-    int16_t error = KAFKA_INVALID_REQUEST;
+    enum kafka_error error = KAFKA_INVALID_REQUEST;
     if (duplicates_contain(duplicates, requested->name)) {
         err_set(&growth->text, "the request contains this topic more than once");
     } else {

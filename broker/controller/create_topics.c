@@ -46,7 +46,7 @@ static struct create_topics_response_topic *add_result(struct api_call *call, st
     return result;
 }
 
-void create_topics_reject(struct api_call *call, int16_t error, const char *message)
+void create_topics_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct create_topics_request *request = call->request;
     allocate_results(call);
@@ -57,7 +57,7 @@ void create_topics_reject(struct api_call *call, int16_t error, const char *mess
     }
 }
 
-static int16_t assign_manually(struct creation *creation)
+static enum kafka_error assign_manually(struct creation *creation)
 {
     const struct create_topics_request_topic *requested = creation->requested;
     int32_t count = requested->assignments.count;
@@ -93,7 +93,7 @@ static int16_t assign_manually(struct creation *creation)
     return 0;
 }
 
-static int16_t assign_by_placement(struct creation *creation)
+static enum kafka_error assign_by_placement(struct creation *creation)
 {
     struct controller *controller = creation->controller;
     int32_t count = creation->requested->num_partitions;
@@ -131,10 +131,11 @@ static size_t config_bytes(const struct create_topics_request_topic *requested)
     return bytes;
 }
 
-static int16_t add_configs(struct creation *creation)
+static enum kafka_error add_configs(struct creation *creation)
 {
     int32_t count = creation->requested->configs.count;
-    int16_t error = config_check_size(count, config_bytes(creation->requested), &creation->text);
+    enum kafka_error error =
+        config_check_size(count, config_bytes(creation->requested), &creation->text);
     RETURN_IF_ERROR(error);
     struct image_config *configs =
         ITEMS_NEW(creation->call->arena, creation->planned.changes, count);
@@ -211,7 +212,7 @@ static void fill_response_configs(struct creation *creation)
     }
 }
 
-static int16_t check_name(struct creation *creation)
+static enum kafka_error check_name(struct creation *creation)
 {
     struct wire_str name = creation->requested->name;
     if (!topic_name_valid(name, &creation->text)) {
@@ -237,7 +238,7 @@ static int16_t check_name(struct creation *creation)
     return 0;
 }
 
-static int16_t create(struct creation *creation)
+static enum kafka_error create(struct creation *creation)
 {
     RETURN_IF_ERROR(check_name(creation));
     ASSERT(creation->name != NULL);
@@ -250,7 +251,8 @@ static int16_t create(struct creation *creation)
     RETURN_IF_ERROR(add_configs(creation));
     struct policy_topic *planned = &creation->planned;
     planned->is_manual = creation->requested->assignments.count > 0;
-    int16_t error = planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
+    enum kafka_error error =
+        planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
     RETURN_IF_ERROR(error);
     planned->name = creation->name;
     planned->partition_count = creation->result->num_partitions;
@@ -259,9 +261,10 @@ static int16_t create(struct creation *creation)
                           &creation->text);
 }
 
-int16_t create_topics_add(struct controller *controller, struct api_call *call,
-                          const struct create_topics_request_topic *requested, int32_t leader_epoch,
-                          struct record_list *records, struct uuid *id, struct err_text *text)
+enum kafka_error create_topics_add(struct controller *controller, struct api_call *call,
+                                   const struct create_topics_request_topic *requested,
+                                   int32_t leader_epoch, struct record_list *records,
+                                   struct uuid *id, struct err_text *text)
 {
     struct create_topics_response_topic result;
     struct creation creation = {controller,
@@ -271,7 +274,7 @@ int16_t create_topics_add(struct controller *controller, struct api_call *call,
                                 .records = records,
                                 .first_record = records->count,
                                 .leader_epoch = leader_epoch};
-    int16_t error = create(&creation);
+    enum kafka_error error = create(&creation);
     if (error == 0) {
         policies_charge(controller, &(struct policy_topic){0}, &creation.planned);
     }
@@ -296,7 +299,7 @@ static bool exceeds_partition_limit(const struct controller *controller,
     return total > controller->config.max_partitions_per_request;
 }
 
-static void log_result(const struct creation *creation, int16_t error)
+static void log_result(const struct creation *creation, enum kafka_error error)
 {
     const struct api_call *call = creation->call;
     const struct create_topics_request *request = call->request;
@@ -318,7 +321,7 @@ static void create_one(struct creation *creation, const struct duplicates *dupli
     const struct create_topics_request *request = creation->call->request;
     creation->first_record = creation->records->count;
     struct wire_str name = creation->requested->name;
-    int16_t error = KAFKA_INVALID_REQUEST;
+    enum kafka_error error = KAFKA_INVALID_REQUEST;
     if (duplicates_contain(duplicates, name)) {
         err_set(&creation->text, "the request contains this topic more than once");
     } else {

@@ -19,7 +19,7 @@ enum {
 };
 
 /* Returns false if the request has been answered with `*error`, or must wait for the next slice. */
-static bool prepare_index(struct controller *controller, int16_t *error)
+static bool prepare_index(struct controller *controller, enum kafka_error *error)
 {
     const char *secret_key = controller->config.tokens.secret_key;
     if (secret_key == NULL) {
@@ -95,7 +95,7 @@ static const char *describe_principals(struct api_call *call)
     return principal_text_join(call->arena, response->principal_type, response->principal_name);
 }
 
-void create_delegation_token_reject(struct api_call *call, int16_t error,
+void create_delegation_token_reject(struct api_call *call, enum kafka_error error,
                                     UNUSED const char *message)
 {
     struct create_delegation_token_response *response = call->response;
@@ -192,7 +192,7 @@ void create_delegation_token_handle(struct controller *controller, struct api_ca
 
 /* Returns NULL if the request has been answered with `*error`, or must wait for the next slice. */
 static const struct image_token *find_token(struct controller *controller, struct wire_bytes hmac,
-                                            int16_t *error)
+                                            enum kafka_error *error)
 {
     if (!prepare_index(controller, error)) {
         return NULL;
@@ -228,7 +228,8 @@ static int64_t set_expiry(struct controller *controller, struct api_call *call,
     return changed.expiry_ms;
 }
 
-void renew_delegation_token_reject(struct api_call *call, int16_t error, UNUSED const char *message)
+void renew_delegation_token_reject(struct api_call *call, enum kafka_error error,
+                                   UNUSED const char *message)
 {
     *(struct renew_delegation_token_response *)call->response =
         (struct renew_delegation_token_response){.error_code = error, .expiry_timestamp_ms = -1};
@@ -254,7 +255,7 @@ void renew_delegation_token_handle(struct controller *controller, struct api_cal
     }
 }
 
-void expire_delegation_token_reject(struct api_call *call, int16_t error,
+void expire_delegation_token_reject(struct api_call *call, enum kafka_error error,
                                     UNUSED const char *message)
 {
     *(struct expire_delegation_token_response *)call->response =

@@ -26,7 +26,7 @@ static struct requested_topic requested_at(const struct api_call *call, int32_t 
 }
 
 static void add_result(struct api_call *call, struct wire_str name, const struct uuid *id,
-                       int16_t error, const char *message)
+                       enum kafka_error error, const char *message)
 {
     struct delete_topics_response *response = call->response;
     __typeof__(response->responses.items) result =
@@ -44,7 +44,7 @@ static void allocate_results(struct api_call *call)
     response->responses.count = 0;
 }
 
-void delete_topics_reject(struct api_call *call, int16_t error, const char *message)
+void delete_topics_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     allocate_results(call);
     for (int32_t i = 0; i < requested_count(call); i++) {
@@ -130,7 +130,7 @@ static void delete_one(struct controller *controller, struct api_call *call, int
         return;
     }
     struct err_text text;
-    int16_t error = mutation_quota_charge(call, topic->partition_count, &text);
+    enum kafka_error error = mutation_quota_charge(call, topic->partition_count, &text);
     if (error != 0) {
         add_result(call, name, &topic->id, error, arena_strdup(call->arena, text.text));
         return;

@@ -9,7 +9,7 @@
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
 
 static void add_result(struct elect_leaders_response_replica_election_result *topic,
-                       int32_t partition, int16_t error, const char *message)
+                       int32_t partition, enum kafka_error error, const char *message)
 {
     ASSERT(topic->partition_result.items != NULL && (error == 0 || message != NULL));
     struct elect_leaders_response_partition_result *result =
@@ -42,7 +42,7 @@ static void allocate_results(struct api_call *call, size_t topics)
 }
 
 /* Version 0 has no top-level error code, so the error is also set on every partition. */
-void elect_leaders_reject(struct api_call *call, int16_t error, const char *message)
+void elect_leaders_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct elect_leaders_request *request = call->request;
     struct elect_leaders_response *response = call->response;
@@ -94,7 +94,8 @@ static const char *failure_reason(const struct partition_change *change)
                : "no replica is online";
 }
 
-static int16_t elect(struct election_request *election, const struct image_topic *topic, int32_t id)
+static enum kafka_error elect(struct election_request *election, const struct image_topic *topic,
+                              int32_t id)
 {
     const struct image_partition *partition = NULL;
     if (topic != NULL && id >= 0 && id < topic->partition_count) {
@@ -154,7 +155,7 @@ static void elect_named(struct election_request *election)
         }
         if (election->partition_index < requested->partitions.count) {
             int32_t id = requested->partitions.items[election->partition_index++];
-            int16_t error =
+            enum kafka_error error =
                 elect(election, topic_lookup(election->controller->image, requested->topic), id);
             add_result(last_topic(election->call), id, error, election->reason);
         }
@@ -172,7 +173,7 @@ static bool elect_candidate(void *ctx, const struct image_topic *topic,
         return false;
     }
     const struct image_topic *current = image_topic_by_id(election->controller->image, &topic->id);
-    int16_t error = elect(election, current, partition->partition);
+    enum kafka_error error = elect(election, current, partition->partition);
     if (error == KAFKA_ELECTION_NOT_NEEDED) {
         return true;
     }

@@ -183,8 +183,9 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
     }
 }
 
-int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,
-                         const char *key, const char *value, struct err_text *text)
+enum kafka_error elr_check_config(const struct image *image, enum image_resource type,
+                                  const char *name, const char *key, const char *value,
+                                  struct err_text *text)
 {
     ASSERT(name != NULL && key != NULL);
     if (type != IMAGE_RESOURCE_BROKER || strcmp(key, min_isr_key) != 0 || !elr_enabled(image)) {

@@ -9,9 +9,10 @@ static bool needs_reserve(const struct group_config_limit *self)
     return self->use.all > shared_limits[LIMIT_GROUP_CONFIGS].fixed_size;
 }
 
-int16_t group_config_limit_admit(struct group_config_limit *self,
-                                 const struct controller *controller, const struct api_call *call,
-                                 int64_t bytes, struct err_text *text)
+enum kafka_error group_config_limit_admit(struct group_config_limit *self,
+                                          const struct controller *controller,
+                                          const struct api_call *call, int64_t bytes,
+                                          struct err_text *text)
 {
     const struct image *image = controller->image;
     struct shared_limit limit = shared_limit_of(LIMIT_GROUP_CONFIGS, 0);

@@ -18,9 +18,10 @@ struct group_config_limit {
 
 /* Counts a change of one group's configs by `bytes`, which may be negative. Returns 0, or
  * POLICY_VIOLATION with a message in `text`. */
-int16_t group_config_limit_admit(struct group_config_limit *self,
-                                 const struct controller *controller, const struct api_call *call,
-                                 int64_t bytes, struct err_text *text);
+enum kafka_error group_config_limit_admit(struct group_config_limit *self,
+                                          const struct controller *controller,
+                                          const struct api_call *call, int64_t bytes,
+                                          struct err_text *text);
 /* Adds the records that store the counted changes. A second call adds none. */
 void group_config_limit_store(struct group_config_limit *self, const struct image *image,
                               struct record_list *records);

@@ -162,8 +162,9 @@ static struct policy_rule *next_rule_of(const struct policies *all, const char *
     return NULL;
 }
 
-int16_t policies_check(const struct controller *controller, const struct policy_topic *before,
-                       const struct policy_topic *after, struct err_text *text)
+enum kafka_error policies_check(const struct controller *controller,
+                                const struct policy_topic *before, const struct policy_topic *after,
+                                struct err_text *text)
 {
     LOCAL_ARENA(arena);
     const struct policy_rule *rule = NULL;

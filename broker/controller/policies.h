@@ -41,8 +41,9 @@ void policies_reset(struct controller *controller);
 
 /* Checks a change of one topic against the rules of all its prefixes, given the request's earlier
  * changes. Returns 0, or POLICY_VIOLATION with a message in `text`. */
-int16_t policies_check(const struct controller *controller, const struct policy_topic *before,
-                       const struct policy_topic *after, struct err_text *text);
+enum kafka_error policies_check(const struct controller *controller,
+                                const struct policy_topic *before, const struct policy_topic *after,
+                                struct err_text *text);
 /* Counts an accepted change towards the totals. This lasts only if the request appends records. */
 void policies_charge(struct controller *controller, const struct policy_topic *before,
                      const struct policy_topic *after);

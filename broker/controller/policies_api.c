@@ -41,7 +41,7 @@ void describe_policies_handle(struct controller *controller, struct api_call *ca
     }
 }
 
-void alter_policies_reject(struct api_call *call, int16_t error, const char *message)
+void alter_policies_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     *(struct alter_policies_response *)call->response =
         (struct alter_policies_response){.error_code = error, .error_message = wire_str(message)};

@@ -33,7 +33,7 @@ struct reassign_context {
 };
 
 /* Lists every requested partition with `error` and `message`. */
-static void fill_response(struct api_call *call, int16_t error, const char *message)
+static void fill_response(struct api_call *call, enum kafka_error error, const char *message)
 {
     const struct alter_partition_reassignments_request *request = call->request;
     struct alter_partition_reassignments_response *response = call->response;
@@ -59,7 +59,8 @@ static void fill_response(struct api_call *call, int16_t error, const char *mess
     }
 }
 
-void alter_partition_reassignments_reject(struct api_call *call, int16_t error, const char *message)
+void alter_partition_reassignments_reject(struct api_call *call, enum kafka_error error,
+                                          const char *message)
 {
     struct alter_partition_reassignments_response *response = call->response;
     ASSERT(error != 0 && message != NULL);
@@ -68,8 +69,8 @@ void alter_partition_reassignments_reject(struct api_call *call, int16_t error, 
     response->error_message = wire_str(message);
 }
 
-static int16_t check_target(struct reassign_context *context, const struct image_partition *current,
-                            struct image_ids target)
+static enum kafka_error check_target(struct reassign_context *context,
+                                     const struct image_partition *current, struct image_ids target)
 {
     const struct alter_partition_reassignments_request *request = context->call->request;
     if (!manual_replicas_valid(context->controller->image, current, target.ids, target.count, -1,
@@ -92,8 +93,9 @@ static int16_t check_target(struct reassign_context *context, const struct image
                : policies_check(context->controller, &before, &after, &context->text);
 }
 
-static int16_t start_reassignment(struct reassign_context *context,
-                                  const struct image_partition *current, struct image_ids target)
+static enum kafka_error start_reassignment(struct reassign_context *context,
+                                           const struct image_partition *current,
+                                           struct image_ids target)
 {
     RETURN_IF_ERROR(check_target(context, current, target));
     struct partition_change change =
@@ -113,8 +115,8 @@ static int16_t start_reassignment(struct reassign_context *context,
     return 0;
 }
 
-static int16_t cancel_reassignment(struct reassign_context *context,
-                                   const struct image_partition *current)
+static enum kafka_error cancel_reassignment(struct reassign_context *context,
+                                            const struct image_partition *current)
 {
     if (!is_reassigning(current)) {
         return ERR_FAIL(&context->text, KAFKA_NO_REASSIGNMENT_IN_PROGRESS,
@@ -143,8 +145,9 @@ static int16_t cancel_reassignment(struct reassign_context *context,
     return 0;
 }
 
-static int16_t alter_reassignment(struct reassign_context *context, const requested_topic *topic,
-                                  const requested_partition *requested)
+static enum kafka_error alter_reassignment(struct reassign_context *context,
+                                           const requested_topic *topic,
+                                           const requested_partition *requested)
 {
     int32_t id = requested->partition_index;
     context->topic = topic_lookup(context->controller->image, topic->name);

@@ -98,9 +98,10 @@ static bool old_incarnation_is_live(struct controller *controller,
             !replaces_same_process(request, existing));
 }
 
-static int16_t check_registration(struct controller *controller,
-                                  const struct broker_registration_request *request,
-                                  const struct image_broker *existing, struct err_text *text)
+static enum kafka_error check_registration(struct controller *controller,
+                                           const struct broker_registration_request *request,
+                                           const struct image_broker *existing,
+                                           struct err_text *text)
 {
     if (!wire_str_is(request->cluster_id, controller->config.cluster_id)) {
         return ERR_FAIL(text, KAFKA_INCONSISTENT_CLUSTER_ID,
@@ -189,7 +190,7 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     struct broker_registration_response *response = call->response;
     const struct image_broker *existing = image_broker(controller->image, request->broker_id);
     struct err_text text;
-    int16_t error = check_registration(controller, request, existing, &text);
+    enum kafka_error error = check_registration(controller, request, existing, &text);
     if (error != 0) {
         response->error_code = error;
         /* The epoch tells a duplicate not to wait for the session to expire. It would otherwise

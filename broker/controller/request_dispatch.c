@@ -68,7 +68,7 @@ void controller_submit(struct controller *controller, struct api_call *call)
     tasks_enqueue(controller, api_of(call->api_key), call);
 }
 
-void controller_reject(struct api_call *call, int16_t error, const char *message)
+void controller_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     call_set_error(api_of(call->api_key), call, error, message);
 }

@@ -66,7 +66,8 @@ static void raise_producer_ids(const struct restore_update *update, int64_t next
     }
 }
 
-static int16_t check_new_restore(struct restore_update *update, const char *name, int32_t count)
+static enum kafka_error check_new_restore(struct restore_update *update, const char *name,
+                                          int32_t count)
 {
     struct controller *controller = update->controller;
     int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
@@ -92,7 +93,7 @@ static int16_t check_new_restore(struct restore_update *update, const char *name
     return KAFKA_NONE;
 }
 
-static int16_t begin_restore(struct restore_update *update, restored_topic *row)
+static enum kafka_error begin_restore(struct restore_update *update, restored_topic *row)
 {
     const struct update_restore_request *request = update->call->request;
     struct update_restore_response *response = update->call->response;
@@ -128,7 +129,7 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
         wanted.configs.items[wanted.configs.count].name = config->name;
         wanted.configs.items[wanted.configs.count++].value = config->value;
     }
-    int16_t error = check_new_restore(update, name, row->partition_count);
+    enum kafka_error error = check_new_restore(update, name, row->partition_count);
     if (error == KAFKA_NONE) {
         error =
             create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
@@ -153,7 +154,8 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
 }
 
 /* `reported` is NULL unless the sender is restoring the committed offsets. */
-static int16_t record_progress(struct restore_update *update, const restored_topic *reported)
+static enum kafka_error record_progress(struct restore_update *update,
+                                        const restored_topic *reported)
 {
     const struct update_restore_request *request = update->call->request;
     const struct image *image = update->controller->image;
@@ -191,7 +193,7 @@ static int16_t record_progress(struct restore_update *update, const restored_top
     return KAFKA_NONE;
 }
 
-void update_restore_reject(struct api_call *call, int16_t error, const char *message)
+void update_restore_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     *(struct update_restore_response *)call->response =
         (struct update_restore_response){.error_code = error, .error_message = wire_str(message)};
@@ -205,7 +207,7 @@ void update_restore_handle(struct controller *controller, struct api_call *call,
                                     .text = {"the restore is malformed or outdated"}};
     restored_topic *row =
         restores_parse_topic(wire_str_dup(call->arena, request->topic_row), call->arena);
-    int16_t error = KAFKA_INVALID_REQUEST;
+    enum kafka_error error = KAFKA_INVALID_REQUEST;
     if (!uuid_is_zero(&request->topic_id)) {
         error = record_progress(&update, row);
     } else if (row != NULL && row->partition_count > 0 && row->first_leader_epoch > 0 &&
@@ -219,7 +221,7 @@ void update_restore_handle(struct controller *controller, struct api_call *call,
     }
 }
 
-void take_over_topic_reject(struct api_call *call, int16_t error, const char *message)
+void take_over_topic_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     *(struct take_over_topic_response *)call->response =
         (struct take_over_topic_response){.error_code = error, .error_message = wire_str(message)};

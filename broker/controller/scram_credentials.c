@@ -52,7 +52,8 @@ DEFINE_ORDER(compare_changes, struct user_change, strcmp(a->user, b->user),
 
 /* Gives the response one result per user, and returns each user's first change in the same order.
  */
-static struct user_change *group_by_user(struct api_call *call, int16_t error, const char *message)
+static struct user_change *group_by_user(struct api_call *call, enum kafka_error error,
+                                         const char *message)
 {
     const struct alter_user_scram_credentials_request *request = call->request;
     struct alter_user_scram_credentials_response *response = call->response;
@@ -87,13 +88,14 @@ static struct user_change *group_by_user(struct api_call *call, int16_t error, c
     return changes;
 }
 
-void alter_user_scram_credentials_reject(struct api_call *call, int16_t error, const char *message)
+void alter_user_scram_credentials_reject(struct api_call *call, enum kafka_error error,
+                                         const char *message)
 {
     group_by_user(call, error, arena_strdup(call->arena, message));
 }
 
-static int16_t check_change(const struct image *image, const struct user_change *change,
-                            const char **message)
+static enum kafka_error check_change(const struct image *image, const struct user_change *change,
+                                     const char **message)
 {
     if (change->user[0] == '\0') {
         *message = "the user name must not be empty";

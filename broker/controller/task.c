@@ -44,7 +44,7 @@ static void complete_call(struct controller *controller, struct api_call *call)
     env_post(controller->env, &controller->completion);
 }
 
-void call_set_error(const struct controller_api *api, struct api_call *call, int16_t error,
+void call_set_error(const struct controller_api *api, struct api_call *call, enum kafka_error error,
                     const char *message)
 {
     const struct wire_api *wire = wire_api_of(call->api_key);
@@ -54,13 +54,13 @@ void call_set_error(const struct controller_api *api, struct api_call *call, int
     call->error_code = error;
 }
 
-void task_reject(struct api_call *call, int16_t error, const char *message)
+void task_reject(struct api_call *call, enum kafka_error error, const char *message)
 {
     call_set_error(call->task->api, call, error, message);
 }
 
 static void reject_call(struct controller *controller, const struct controller_api *api,
-                        struct api_call *call, int16_t error, const char *message)
+                        struct api_call *call, enum kafka_error error, const char *message)
 {
     call_set_error(api, call, error, message);
     env_debug(controller->env, "controller: rejected %s with error code %d: %s",

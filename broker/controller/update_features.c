@@ -22,12 +22,12 @@ struct update {
     int16_t level;
     int8_t type;
     struct err_text text;
-    int16_t error;
+    enum kafka_error error;
 };
 
 DEFINE_REJECT(update_features)
 
-static void reject_update(struct update *update, int16_t error, const char *reason)
+static void reject_update(struct update *update, enum kafka_error error, const char *reason)
 {
     update->error = error;
     err_set(&update->text, "cannot update %.60s to level %d: %s; nothing was changed", update->name,
@@ -124,10 +124,10 @@ static void upgrade_quorum(struct update *update, bool validate_only)
     const struct controller_writer *writer = &update->controller->writer;
     struct err_text reason = {{0}};
     err_set(&reason, "this node does not support kraft.version upgrades");
-    int16_t error = writer->upgrade_kraft == NULL
-                        ? KAFKA_INVALID_UPDATE_VERSION
-                        : writer->upgrade_kraft(writer->ctx, update->controller->epoch,
-                                                update->level, validate_only, &reason);
+    enum kafka_error error = writer->upgrade_kraft == NULL
+                                 ? KAFKA_INVALID_UPDATE_VERSION
+                                 : writer->upgrade_kraft(writer->ctx, update->controller->epoch,
+                                                         update->level, validate_only, &reason);
     if (error != 0) {
         reject_update(update, error, reason.text);
     }
@@ -243,7 +243,7 @@ void update_features_handle(struct controller *controller, struct api_call *call
 {
     const struct update_features_request *request = call->request;
     struct name_set seen = {0};
-    int16_t error = 0;
+    enum kafka_error error = 0;
     for (int32_t i = 0; i < request->feature_updates.count && error == 0; i++) {
         struct update update =
             update_of(controller, call, &request->feature_updates.items[i], records);

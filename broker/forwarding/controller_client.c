@@ -67,7 +67,7 @@ static void pending_free(struct pending_call *pending)
     mem_free(pending);
 }
 
-static void finish(struct pending_call *pending, int16_t error)
+static void finish(struct pending_call *pending, enum kafka_error error)
 {
     struct api_call *outer = pending->outer;
     outer->error_code = error;
@@ -166,7 +166,7 @@ static void submit_locally(struct pending_call *pending)
 }
 
 /* Completes a pending controller request with an error response. */
-static void fail(struct pending_call *pending, int16_t error, const char *message)
+static void fail(struct pending_call *pending, enum kafka_error error, const char *message)
 {
     struct api_call *outer = pending->outer;
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
@@ -185,7 +185,7 @@ static void fail(struct pending_call *pending, int16_t error, const char *messag
     finish(pending, error);
 }
 
-static void on_unwrapped(void *ctx, int16_t error)
+static void on_unwrapped(void *ctx, enum kafka_error error)
 {
     struct pending_call *pending = ctx;
     pending->unwrapping = NULL;

@@ -53,7 +53,8 @@ static struct embedded_response copy_embedded(const struct api_call *call,
         wire_in_of(arena_dup(arena, response->response_data.data, size), size)};
 }
 
-static int16_t decode_embedded(struct embedded_response *from, void *to, struct arena *arena)
+static enum kafka_error decode_embedded(struct embedded_response *from, void *to,
+                                        struct arena *arena)
 {
     int32_t correlation_id = 0;
     bool is_valid = wire_get_response_header(&from->in, from->api_key, from->version,
@@ -64,7 +65,8 @@ static int16_t decode_embedded(struct embedded_response *from, void *to, struct 
     return is_valid ? KAFKA_NONE : KAFKA_UNKNOWN_SERVER_ERROR;
 }
 
-int16_t envelope_unwrap(const struct api_call *call, const struct envelope_response *response)
+enum kafka_error envelope_unwrap(const struct api_call *call,
+                                 const struct envelope_response *response)
 {
     if (response->error_code != KAFKA_NONE) {
         return response->error_code;
@@ -78,9 +80,9 @@ struct unwrap_job {
     struct arena arena;
     struct embedded_response embedded;
     void *response;
-    int16_t error;
+    enum kafka_error error;
     const struct api_call *call;
-    void (*done)(void *ctx, int16_t error);
+    void (*done)(void *ctx, enum kafka_error error);
     void *ctx;
 };
 
@@ -110,7 +112,7 @@ static void release_unwrap(void *self)
 
 struct client_job *envelope_unwrap_large(const struct api_call *call,
                                          const struct envelope_response *response,
-                                         void (*done)(void *ctx, int16_t error), void *ctx)
+                                         void (*done)(void *ctx, enum kafka_error error), void *ctx)
 {
     enum { LARGE_BYTES = 64 << 10 };
     static const struct client_job_ops ops = {"a large forwarded response", run_unwrap,

@@ -13,9 +13,11 @@ struct envelope_request *envelope_wrap(const struct api_call *call, struct arena
 /* Decodes the embedded response into call->response, allocating from call->arena. Returns
  * KAFKA_NONE, the Envelope's own error code, or UNKNOWN_SERVER_ERROR if the embedded response is
  * malformed. The caller should retry after NOT_CONTROLLER. */
-int16_t envelope_unwrap(const struct api_call *call, const struct envelope_response *response);
+enum kafka_error envelope_unwrap(const struct api_call *call,
+                                 const struct envelope_response *response);
 /* Like envelope_unwrap(), on a worker. Returns NULL, and does nothing, unless the response is
  * large. Otherwise `done` receives the result later; cancel the job before cancelling the call. */
 struct client_job *envelope_unwrap_large(const struct api_call *call,
                                          const struct envelope_response *response,
-                                         void (*done)(void *ctx, int16_t error), void *ctx);
+                                         void (*done)(void *ctx, enum kafka_error error),
+                                         void *ctx);

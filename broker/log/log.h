@@ -278,9 +278,9 @@ int64_t log_recovered_high_watermark(const struct log *log);
 void log_set_high_watermark(struct log *log, int64_t high_watermark);
 
 struct log_append_result {
-    int16_t error;       /* Kafka error code; NONE also for a duplicate */
-    const char *message; /* static error message for the client, or NULL */
-    int64_t base_offset; /* for a duplicate, the offset of the original batch */
+    enum kafka_error error; /* Kafka error code; NONE also for a duplicate */
+    const char *message;    /* static error message for the client, or NULL */
+    int64_t base_offset;    /* for a duplicate, the offset of the original batch */
     int64_t last_offset;
     int64_t append_time_ms; /* Unix time; -1 unless the topic uses LogAppendTime */
     /* True for a retry of an earlier batch, which may not be durable yet. Nothing was appended. */

@@ -194,7 +194,7 @@ void client_count_response(const struct client_ref *ref, int64_t bytes, int64_t 
     }
 }
 
-void client_count_error(const struct client_ref *ref, int16_t api_key, int16_t error,
+void client_count_error(const struct client_ref *ref, int16_t api_key, enum kafka_error error,
                         int64_t now_ms)
 {
     struct client_entry *entry = add_weight(ref, 0, now_ms);

@@ -48,10 +48,10 @@ struct client_entry {
     struct heavy_hitter base;
     struct client_counters counters;
     int32_t connections;
-    bool is_shared;    /* The entry counts the tenant's clients that have none of their own. */
-    bool is_node;      /* The client has sent a request that only another node may send. */
-    bool is_truncated; /* `user` or `client_id` is incomplete. */
-    int16_t error;     /* The latest error code, or 0, with its API key and time. */
+    bool is_shared;         /* The entry counts the tenant's clients that have none of their own. */
+    bool is_node;           /* The client has sent a request that only another node may send. */
+    bool is_truncated;      /* `user` or `client_id` is incomplete. */
+    enum kafka_error error; /* The latest error code, or 0, with its API key and time. */
     int16_t error_api_key;
     int64_t error_ms;
     int32_t client_id_size; /* Before truncation. */
@@ -117,7 +117,7 @@ void client_set_software(struct client_binding *binding, struct wire_str name,
 void client_count_request(const struct client_ref *ref, int64_t bytes, bool is_from_node,
                           int64_t now_ms);
 void client_count_response(const struct client_ref *ref, int64_t bytes, int64_t now_ms);
-void client_count_error(const struct client_ref *ref, int16_t api_key, int16_t error,
+void client_count_error(const struct client_ref *ref, int16_t api_key, enum kafka_error error,
                         int64_t now_ms);
 void client_count_throttle(const struct client_ref *ref, int64_t throttle_ms, int64_t now_ms);
 struct client_report client_report_unknown(void);

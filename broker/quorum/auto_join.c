@@ -117,7 +117,7 @@ static void on_update_voter_response(struct quorum *quorum, struct quorum_peer *
 
 void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     peer->retry_at_ms = 0; /* resume fetching immediately */
     if (peer->api_key == WIRE_UPDATE_RAFT_VOTER) {
         error = ((const struct update_raft_voter_response *)response)->error_code;

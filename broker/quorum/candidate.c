@@ -142,7 +142,7 @@ void quorum_count_votes(struct quorum *quorum)
 void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     const struct vote_response *vote = response;
-    int16_t error = vote->error_code;
+    enum kafka_error error = vote->error_code;
     int32_t leader_id = -1;
     int32_t epoch = quorum->election.epoch;
     bool granted = false;

@@ -263,7 +263,7 @@ static void back_off_non_leader(struct quorum *quorum, struct quorum_peer *peer)
 
 /* Returns true if the error code shows that the peer has loaded quorum-state, so that the epoch in
  * its response is reliable. */
-static bool reports_epoch(int16_t error)
+static bool reports_epoch(enum kafka_error error)
 {
     return error == KAFKA_NONE || error == KAFKA_NOT_LEADER_OR_FOLLOWER ||
            error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_UNKNOWN_LEADER_EPOCH;

@@ -30,7 +30,7 @@ static struct fetch_response_partition *partition_of(struct quorum_pending *pend
     return response->responses.items[0].partitions.items;
 }
 
-static void respond(struct quorum_pending *pending, int16_t error)
+static void respond(struct quorum_pending *pending, enum kafka_error error)
 {
     const struct quorum *quorum = pending->quorum;
     struct fetch_response_partition *partition = partition_of(pending);
@@ -78,7 +78,7 @@ static void complete_read(struct quorum_pending *pending)
 {
     struct log_read *read = &pending->read;
     pending->reading = false;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     int32_t epoch = -1;
     int64_t end_offset = -1;
     /* Only a node that does not lead can have truncated its log during the read. */
@@ -189,7 +189,7 @@ static bool is_metadata_partition(const struct fetch_request *request, int16_t v
                          : wire_str_is(request->topics.items[0].topic, QUORUM_TOPIC);
 }
 
-int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
+enum kafka_error quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
 {
     if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return KAFKA_BROKER_NOT_AVAILABLE;
@@ -207,21 +207,21 @@ int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
     return is_leader ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-int16_t quorum_validate_source(const struct quorum_pending *pending)
+enum kafka_error quorum_validate_source(const struct quorum_pending *pending)
 {
     const struct quorum *quorum = pending->quorum;
     if (!pending->repair) {
         return quorum_validate_leader_epoch(quorum, pending->epoch);
     }
-    int16_t error = quorum_validate_leader_epoch(quorum, quorum->election.epoch);
+    enum kafka_error error = quorum_validate_leader_epoch(quorum, quorum->election.epoch);
     return error == KAFKA_NOT_LEADER_OR_FOLLOWER && quorum->role != QUORUM_LEADER ? KAFKA_NONE
                                                                                   : error;
 }
 
-static int16_t validate_fetch(const struct quorum_pending *pending,
-                              const struct fetch_request_partition *requested)
+static enum kafka_error validate_fetch(const struct quorum_pending *pending,
+                                       const struct fetch_request_partition *requested)
 {
-    int16_t error = quorum_validate_source(pending);
+    enum kafka_error error = quorum_validate_source(pending);
     bool valid = requested->fetch_offset >= 0 && requested->last_fetched_epoch >= 0;
     return valid || error == KAFKA_BROKER_NOT_AVAILABLE ? error : KAFKA_INVALID_REQUEST;
 }
@@ -331,7 +331,7 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     pending->known_high_watermark = requested->high_watermark;
     pending->max_bytes = (uint32_t)MIN(MAX(request->max_bytes, 1), QUORUM_FETCH_BYTES);
     pending->deadline_ms = env_now_ms(quorum->env) + MAX(request->max_wait_ms, 0);
-    int16_t error = validate_fetch(pending, requested);
+    enum kafka_error error = validate_fetch(pending, requested);
     if (error != KAFKA_NONE || asks_for_snapshot(pending, requested) ||
         needs_snapshot(quorum, requested, partition_of(pending)) || report_divergence(pending)) {
         respond(pending, error);

@@ -48,7 +48,7 @@ static struct fetch_snapshot_response_partition *partition_of(struct quorum_pend
     return response->topics.items[0].partitions.items;
 }
 
-static void respond(struct quorum_pending *pending, int16_t error)
+static void respond(struct quorum_pending *pending, enum kafka_error error)
 {
     const struct quorum *quorum = pending->quorum;
     struct fetch_snapshot_response_partition *partition = partition_of(pending);
@@ -164,7 +164,7 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
                                     requested->snapshot_id.epoch};
     pending->epoch = requested->current_leader_epoch;
     pending->repair = request->replica_id == QUORUM_REPAIR_REPLICA_ID;
-    int16_t error = quorum_validate_source(pending);
+    enum kafka_error error = quorum_validate_source(pending);
     struct quorum_peer *peer =
         quorum_find_voter_by_key(quorum, request->replica_id, &requested->replica_directory_id);
     if (error == KAFKA_NONE && peer != NULL && request->replica_id != quorum->config.node_id) {

@@ -38,7 +38,7 @@ static bool is_local_voter_key(const struct quorum *quorum, int32_t voter_id,
 }
 
 /* Validates the sender's node ID and epoch. Returns a Kafka error code. */
-static int16_t validate_sender(struct quorum *quorum, int32_t id, int32_t epoch)
+static enum kafka_error validate_sender(struct quorum *quorum, int32_t id, int32_t epoch)
 {
     if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return KAFKA_BROKER_NOT_AVAILABLE;
@@ -130,8 +130,8 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     return false;
 }
 
-static int16_t process_vote(struct quorum *quorum, const struct vote_request *request,
-                            const struct vote_request_partition *candidate, bool *granted)
+static enum kafka_error process_vote(struct quorum *quorum, const struct vote_request *request,
+                                     const struct vote_request_partition *candidate, bool *granted)
 {
     RETURN_IF_ERROR(validate_sender(quorum, candidate->replica_id, candidate->replica_epoch));
     if (candidate->last_offset < 0 || candidate->last_offset_epoch < 0 ||
@@ -169,7 +169,7 @@ void quorum_handle_vote(struct quorum *quorum, struct quorum_pending *pending)
         return;
     }
     bool granted = false;
-    int16_t error =
+    enum kafka_error error =
         process_vote(quorum, request, request->topics.items[0].partitions.items, &granted);
     FILL_RESPONSE(quorum, pending->call, response, error);
     response->topics.items[0].partitions.items[0].vote_granted = granted;
@@ -194,9 +194,9 @@ parse_leader_endpoint(const struct quorum *quorum, const struct begin_quorum_epo
     return out;
 }
 
-static int16_t process_begin_epoch(struct quorum *quorum,
-                                   const struct begin_quorum_epoch_request *request,
-                                   const struct begin_quorum_epoch_request_partition *partition)
+static enum kafka_error
+process_begin_epoch(struct quorum *quorum, const struct begin_quorum_epoch_request *request,
+                    const struct begin_quorum_epoch_request_partition *partition)
 {
     RETURN_IF_ERROR(validate_sender(quorum, partition->leader_id, partition->leader_epoch));
     struct quorum_endpoint at;
@@ -221,7 +221,7 @@ void quorum_handle_begin_epoch(struct quorum *quorum, struct quorum_pending *pen
     response->error_code =
         quorum_validate_target(quorum, request->cluster_id, IS_METADATA_PARTITION(request));
     if (response->error_code == KAFKA_NONE) {
-        int16_t error =
+        enum kafka_error error =
             process_begin_epoch(quorum, request, &request->topics.items[0].partitions.items[0]);
         FILL_RESPONSE(quorum, pending->call, response, error);
     }
@@ -245,8 +245,9 @@ static int32_t successor_rank(const struct quorum *quorum, int16_t version,
     return count > 0 ? count : 1;
 }
 
-static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
-                                 const struct end_quorum_epoch_request_partition *partition)
+static enum kafka_error
+process_end_epoch(struct quorum *quorum, int16_t version,
+                  const struct end_quorum_epoch_request_partition *partition)
 {
     RETURN_IF_ERROR(validate_sender(quorum, partition->leader_id, partition->leader_epoch));
     if (!quorum_maybe_transition(quorum, partition->leader_epoch, partition->leader_id, NULL)) {
@@ -274,8 +275,8 @@ void quorum_handle_end_epoch(struct quorum *quorum, struct quorum_pending *pendi
     response->error_code =
         quorum_validate_target(quorum, request->cluster_id, IS_METADATA_PARTITION(request));
     if (response->error_code == KAFKA_NONE) {
-        int16_t error = process_end_epoch(quorum, pending->call->version,
-                                          &request->topics.items[0].partitions.items[0]);
+        enum kafka_error error = process_end_epoch(quorum, pending->call->version,
+                                                   &request->topics.items[0].partitions.items[0]);
         FILL_RESPONSE(quorum, pending->call, response, error);
     }
     quorum_respond(pending);

@@ -21,7 +21,7 @@
 enum { CAUGHT_UP_MS = 3600000 };
 static const char feature_name[] = "kraft.version";
 
-static void fill_response(struct api_call *call, int16_t error, const char *why)
+static void fill_response(struct api_call *call, enum kafka_error error, const char *why)
 {
     struct wire_str message = WIRE_STR_NULL;
     if (error != KAFKA_NONE && why != NULL) {
@@ -41,13 +41,13 @@ static void fill_response(struct api_call *call, int16_t error, const char *why)
     }
 }
 
-static void respond(struct quorum_pending *pending, int16_t error, const char *why)
+static void respond(struct quorum_pending *pending, enum kafka_error error, const char *why)
 {
     fill_response(pending->call, error, why);
     quorum_respond(pending);
 }
 
-static void respond_to_change(struct quorum *quorum, int16_t error, const char *why)
+static void respond_to_change(struct quorum *quorum, enum kafka_error error, const char *why)
 {
     struct quorum_pending *pending = quorum->leader.change.pending;
     if (pending != NULL) {
@@ -56,7 +56,7 @@ static void respond_to_change(struct quorum *quorum, int16_t error, const char *
     }
 }
 
-void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
+void quorum_change_end(struct quorum *quorum, enum kafka_error error, const char *why)
 {
     if (quorum->leader.change.api_key == 0) {
         return;
@@ -74,8 +74,8 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
     quorum->leader.change = (struct quorum_change){0};
 }
 
-static int16_t check_leader(const struct quorum *quorum, struct wire_str cluster_id,
-                            struct err_text *why)
+static enum kafka_error check_leader(const struct quorum *quorum, struct wire_str cluster_id,
+                                     struct err_text *why)
 {
     if (!quorum_cluster_id_matches(quorum, cluster_id)) {
         err_set(why, "the request's cluster ID does not match %s", quorum->config.cluster_id);
@@ -96,7 +96,7 @@ static bool voter_set_is_committed(const struct quorum *quorum)
     return entry != NULL && entry->offset < quorum_leader_watermark(quorum);
 }
 
-static int16_t check_change_allowed(const struct quorum *quorum, struct err_text *why)
+static enum kafka_error check_change_allowed(const struct quorum *quorum, struct err_text *why)
 {
     if (quorum->leader.change.api_key != 0) {
         err_set(why, "another voter change is in progress; retry later");
@@ -155,8 +155,8 @@ void quorum_change_committed(struct quorum *quorum)
     }
 }
 
-static int16_t validate_add(const struct quorum *quorum, const struct quorum_voter *voter,
-                            bool listeners_valid, struct err_text *why)
+static enum kafka_error validate_add(const struct quorum *quorum, const struct quorum_voter *voter,
+                                     bool listeners_valid, struct err_text *why)
 {
     if (voter->id < 0 || uuid_is_zero(&voter->directory_id)) {
         err_set(why, "the request must contain a valid voter ID and directory ID");
@@ -190,7 +190,7 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
                                  .directory_id = request->voter_directory_id};
     bool listeners_valid =
         QUORUM_PARSE_LISTENERS(&voter, request->listeners, quorum->config.listener);
-    int16_t error = check_leader(quorum, request->cluster_id, &why);
+    enum kafka_error error = check_leader(quorum, request->cluster_id, &why);
     if (error == KAFKA_NONE) {
         error = validate_add(quorum, &voter, listeners_valid, &why);
     }
@@ -310,9 +310,9 @@ static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
     return 2 * up > left;
 }
 
-static int16_t validate_remove(struct quorum *quorum,
-                               const struct remove_raft_voter_request *request,
-                               struct err_text *why)
+static enum kafka_error validate_remove(struct quorum *quorum,
+                                        const struct remove_raft_voter_request *request,
+                                        struct err_text *why)
 {
     RETURN_IF_ERROR(check_leader(quorum, request->cluster_id, why));
     if (request->voter_id < 0 || uuid_is_zero(&request->voter_directory_id)) {
@@ -342,7 +342,7 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
 {
     const struct remove_raft_voter_request *request = pending->call->request;
     struct err_text why = {{0}};
-    int16_t error = validate_remove(quorum, request, &why);
+    enum kafka_error error = validate_remove(quorum, request, &why);
     if (error != KAFKA_NONE) {
         respond(pending, error, why.text);
         return;
@@ -355,9 +355,9 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
     (void)append_voter_set(quorum, set);
 }
 
-static int16_t validate_update(const struct quorum *quorum,
-                               const struct update_raft_voter_request *request,
-                               const struct quorum_voter *voter, bool listeners_valid)
+static enum kafka_error validate_update(const struct quorum *quorum,
+                                        const struct update_raft_voter_request *request,
+                                        const struct quorum_voter *voter, bool listeners_valid)
 {
     if (!quorum_cluster_id_matches(quorum, request->cluster_id)) {
         return KAFKA_INCONSISTENT_CLUSTER_ID;

@@ -16,6 +16,6 @@ void quorum_handle_update_voter(struct quorum *quorum, struct quorum_pending *pe
 void quorum_change_poll(struct quorum *quorum);
 /* Completes the pending voter change if the high watermark has passed its record. */
 void quorum_change_committed(struct quorum *quorum);
-void quorum_change_end(struct quorum *quorum, int16_t error, const char *why);
+void quorum_change_end(struct quorum *quorum, enum kafka_error error, const char *why);
 void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_on_api_versions_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);

@@ -24,7 +24,8 @@ void quorum_upgrade_end(struct quorum *quorum)
     MEM_FREE_AND_NULL(quorum->leader.reported_voters);
 }
 
-static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, struct err_text *text)
+static enum kafka_error validate_upgrade(const struct quorum *quorum, int16_t level,
+                                         struct err_text *text)
 {
     if (level < QUORUM_KRAFT_VERSION_MIN || level > QUORUM_KRAFT_VERSION_MAX) {
         return ERR_FAIL(text, KAFKA_INVALID_UPDATE_VERSION,
@@ -51,8 +52,8 @@ static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, stru
     return KAFKA_NONE;
 }
 
-int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool validate_only,
-                       struct err_text *text)
+enum kafka_error quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level,
+                                bool validate_only, struct err_text *text)
 {
     if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
         return ERR_FAIL(text, KAFKA_NOT_CONTROLLER,
@@ -63,7 +64,7 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
         return KAFKA_NONE;
     }
     ASSERT(quorum->leader.reported_voters != NULL || quorum_kraft_version(quorum) > 0);
-    int16_t error = validate_upgrade(quorum, level, text);
+    enum kafka_error error = validate_upgrade(quorum, level, text);
     if (error != KAFKA_NONE || validate_only) {
         return error;
     }

@@ -28,10 +28,10 @@ bool quorum_is_waiting_for_disk(const struct quorum *quorum)
             log_durable_end(quorum->log) != log_assigned_end(quorum->log));
 }
 
-int16_t quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
-                       bool is_waiting_for_disk)
+enum kafka_error quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
+                                bool is_waiting_for_disk)
 {
-    int16_t error = quorum_validate_leader_epoch(quorum, epoch);
+    enum kafka_error error = quorum_validate_leader_epoch(quorum, epoch);
     struct quorum_peer *voter = quorum_find_voter(quorum, node_id);
     if (error == KAFKA_NONE && is_waiting_for_disk && !quorum->config.is_fetch_timeout_set &&
         voter != NULL && node_id != quorum->config.node_id) {

@@ -40,8 +40,8 @@ void quorum_abandon_outbound(struct quorum *quorum)
     }
 }
 
-bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
-                               int32_t epoch, const struct quorum_endpoint *at)
+bool quorum_handle_leader_info(struct quorum *quorum, enum kafka_error kafka_error,
+                               int32_t leader_id, int32_t epoch, const struct quorum_endpoint *at)
 {
     if (epoch < quorum->election.epoch || kafka_error == KAFKA_UNKNOWN_LEADER_EPOCH) {
         return true; /* the peer's epoch is stale */

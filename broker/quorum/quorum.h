@@ -284,8 +284,8 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call);
 /* Upgrades kraft.version from 0 to `level` (UpdateFeatures), which moves the voter set into the
  * log. This node must be the leader of `epoch`. Returns a Kafka error code, with a message in
  * `text`. Appends nothing if validate_only is set. */
-int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool validate_only,
-                       struct err_text *text);
+enum kafka_error quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level,
+                                bool validate_only, struct err_text *text);
 /* Writes and fsyncs the bootstrap snapshot 00000000000000000000-0000000000.checkpoint, which lists
  * a new cluster's initial voters, in log directory `dir` (Kafka's Formatter). Runs on a worker
  * thread. now_ms is Unix time. Returns file system errors. */
@@ -331,8 +331,8 @@ int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id);
  * fetches. */
 bool quorum_is_waiting_for_disk(const struct quorum *quorum);
 /* Reports a ping from another node. Returns a Kafka error code unless this node leads `epoch`. */
-int16_t quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
-                       bool is_waiting_for_disk);
+enum kafka_error quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
+                                bool is_waiting_for_disk);
 /* Reports that the leader of `epoch` has answered a ping. */
 void quorum_on_ping_response(struct quorum *quorum, int32_t epoch);
 /* Reports that this node did not run for `stall_ms`, which its timeouts then do not count. */

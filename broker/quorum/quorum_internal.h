@@ -155,9 +155,9 @@ void quorum_poll_delayed_fetches(struct quorum *quorum);
 /* Completes all delayed fetches after this node has lost leadership. */
 void quorum_fail_delayed_fetches(struct quorum *quorum);
 /* Returns a Kafka error code unless this node can serve requests as the leader of `epoch`. */
-int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch);
+enum kafka_error quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch);
 /* Likewise for a Fetch or FetchSnapshot request. One that repairs damage needs no leader. */
-int16_t quorum_validate_source(const struct quorum_pending *pending);
+enum kafka_error quorum_validate_source(const struct quorum_pending *pending);
 /* Returns the high watermark, or -1 unless this node is the leader and has committed a record in
  * its epoch. */
 int64_t quorum_leader_watermark(const struct quorum *quorum);
@@ -185,8 +185,8 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
 void quorum_abandon_outbound(struct quorum *quorum);
 /* Processes the leader and epoch in a response. Returns true if the caller should ignore the rest,
  * because the response is stale or inconsistent, or changed this node's role. */
-bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
-                               int32_t epoch, const struct quorum_endpoint *at);
+bool quorum_handle_leader_info(struct quorum *quorum, enum kafka_error kafka_error,
+                               int32_t leader_id, int32_t epoch, const struct quorum_endpoint *at);
 /* Allocates a one-element, zeroed array for a field of a Kafka message, such as its topic list.
  * Evaluates to a pointer to the element. */
 #define QUORUM_NEW_SINGLETON(array, arena)                                                         \
@@ -232,8 +232,8 @@ void quorum_reject_pending_votes(struct quorum *quorum);
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id);
 /* Returns INCONSISTENT_CLUSTER_ID if a request is for another cluster, INVALID_REQUEST if it is not
  * for the metadata partition, and NONE otherwise. */
-int16_t quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
-                               bool is_metadata_partition);
+enum kafka_error quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
+                                        bool is_metadata_partition);
 bool quorum_requests_busy(const struct quorum *quorum);
 
 /* Returns true if this node's leadership of the current epoch is fsynced in quorum-state. */

@@ -160,8 +160,8 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call)
     }
 }
 
-int16_t quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
-                               bool is_metadata_partition)
+enum kafka_error quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
+                                        bool is_metadata_partition)
 {
     if (!quorum_cluster_id_matches(quorum, cluster_id)) {
         return KAFKA_INCONSISTENT_CLUSTER_ID;

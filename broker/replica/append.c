@@ -5,7 +5,8 @@
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
-static bool reject_append(struct replica_append *append, int16_t error, const char *message)
+static bool reject_append(struct replica_append *append, enum kafka_error error,
+                          const char *message)
 {
     append->error = error;
     append->message = message;
@@ -31,7 +32,7 @@ static void delay_append(struct replica *replica, struct replica_append *append)
 
 /* Resets the result fields of `append`. Returns KAFKA_NONE if this broker leads the partition and
  * can accept appends, or else the Kafka error code. */
-static int16_t init_append(struct replica *replica, struct replica_append *append)
+static enum kafka_error init_append(struct replica *replica, struct replica_append *append)
 {
     ASSERT(append->done != NULL);
     list_init(&append->node);
@@ -72,7 +73,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
                     int16_t acks, struct replica_append *append)
 {
     ASSERT(acks >= -1 && acks <= 1);
-    int16_t error = init_append(replica, append);
+    enum kafka_error error = init_append(replica, append);
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);
     }
@@ -130,7 +131,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
 
 bool replica_await_replication(struct replica *replica, struct replica_append *append)
 {
-    int16_t error = init_append(replica, append);
+    enum kafka_error error = init_append(replica, append);
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);
     }
@@ -168,7 +169,7 @@ static bool awaits_replication(const struct replica_append *append)
 
 /* Fails the waiting appends that `matches` selects, or all of them if it is NULL. */
 static void reject_delayed(struct replica *replica, bool (*matches)(const struct replica_append *),
-                           int16_t error, const char *message)
+                           enum kafka_error error, const char *message)
 {
     /* Move the appends to a local list before running their callbacks, because a callback may
      * cancel another append. */
@@ -188,7 +189,7 @@ static void reject_delayed(struct replica *replica, bool (*matches)(const struct
     }
 }
 
-void replica_fail_appends(struct replica *replica, int16_t error)
+void replica_fail_appends(struct replica *replica, enum kafka_error error)
 {
     reject_delayed(replica, NULL, error, NULL);
 }

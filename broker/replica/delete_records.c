@@ -7,7 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
-int16_t replica_delete_records(struct replica *replica, int64_t *offset)
+enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)
 {
     RETURN_IF_ERROR(replica_check(replica, -1, true));
     if (replica->settings->log.compacted && !replica->settings->log.cleanup_delete) {

@@ -169,7 +169,7 @@ static struct dir_move *find_or_add_move(struct replica *replica)
     return replica->move;
 }
 
-int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir)
+enum kafka_error replica_move_to_dir(struct replica *replica, struct log_dir *dir)
 {
     if (replica->state == REPLICA_FAILED) {
         return KAFKA_KAFKA_STORAGE_ERROR;

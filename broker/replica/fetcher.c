@@ -204,7 +204,7 @@ static void back_off(struct fetcher *fetcher, const char *reason)
 }
 
 /* Handles a top-level Fetch error (Kafka's FetchSessionHandler.handleResponse). */
-static void handle_request_error(struct fetcher *fetcher, int16_t error)
+static void handle_request_error(struct fetcher *fetcher, enum kafka_error error)
 {
     bool full = fetcher->session_epoch == 0;
     bool unknown = error == KAFKA_FETCH_SESSION_ID_NOT_FOUND;

@@ -403,7 +403,7 @@ static bool append_records(struct replica *replica, const struct fetch_response_
     return next > before;
 }
 
-static void handle_error(struct replica *replica, int16_t error)
+static void handle_error(struct replica *replica, enum kafka_error error)
 {
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) {
         follower_probe_list_offset(follower_probe_start(replica), LATEST, on_probe);

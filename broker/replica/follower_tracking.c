@@ -206,7 +206,7 @@ bool replica_awaits_followers(const struct replica *replica)
                      item->end < 0 && isr_has(replica, item->id));
 }
 
-static bool reject_fetch(struct replica_fetch *fetch, int16_t error)
+static bool reject_fetch(struct replica_fetch *fetch, enum kafka_error error)
 {
     fetch->error = error;
     return false;

@@ -22,5 +22,5 @@ struct log_position {
  * Returns a Kafka error code: UNKNOWN_LEADER_EPOCH or FENCED_LEADER_EPOCH if the two brokers'
  * metadata differs, REPLICA_NOT_AVAILABLE while the log is opening, and KAFKA_STORAGE_ERROR if it
  * is offline. It never returns NOT_LEADER_OR_FOLLOWER, which is Apache Kafka's answer. */
-int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
-                             int32_t last_epoch, struct log_position *position);
+enum kafka_error replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
+                                      int32_t last_epoch, struct log_position *position);

@@ -52,8 +52,8 @@ static int64_t usable_end(const struct replica *replica)
     return end;
 }
 
-int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
-                             int32_t last_epoch, struct log_position *position)
+enum kafka_error replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
+                                      int32_t last_epoch, struct log_position *position)
 {
     if (replica == NULL || replica->state == REPLICA_CLOSING ||
         current_leader_epoch > replica->leader_epoch) {

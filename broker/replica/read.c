@@ -149,7 +149,7 @@ static void free_remote_lookup(struct remote_lookup *remote)
     mem_free(remote);
 }
 
-static void finish_lookup(struct replica_lookup *lookup, int16_t error)
+static void finish_lookup(struct replica_lookup *lookup, enum kafka_error error)
 {
     if (lookup->remote != NULL) {
         free_remote_lookup(lookup->remote);

@@ -47,7 +47,7 @@ struct replica_lookup {
     void (*done)(struct replica_lookup *lookup);
     /* Result: NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, and for remote storage
      * UNKNOWN_SERVER_ERROR or REQUEST_TIMED_OUT. */
-    int16_t error;
+    enum kafka_error error;
     /* Private. */
     struct remote_lookup *remote; /* NULL unless the replica is tiered. */
 };

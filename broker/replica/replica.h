@@ -154,7 +154,7 @@ void replicas_set_preferred_dir(struct replica_manager *manager, const char *top
  *
  * Errors: KAFKA_STORAGE_ERROR if the replica or any log directory is offline or `dir` is full,
  * INVALID_TOPIC_EXCEPTION if the topic name is too long, REPLICA_NOT_AVAILABLE during shutdown. */
-int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir);
+enum kafka_error replica_move_to_dir(struct replica *replica, struct log_dir *dir);
 /* Returns true once the last such request survives a crash, or its move has ended. */
 bool replica_move_is_durable(const struct replica *replica);
 
@@ -196,11 +196,11 @@ bool replica_high_watermark_known(const struct replica *replica);
  *
  * Returns KAFKA_NONE, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH (KIP-320)
  * or KAFKA_STORAGE_ERROR. */
-int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch,
-                      bool need_leader);
+enum kafka_error replica_check(const struct replica *replica, int32_t current_leader_epoch,
+                               bool need_leader);
 /* The same for a request of a follower, which a leader also serves during a restore. */
-int16_t replica_check_for_broker(const struct replica *replica, int32_t current_leader_epoch,
-                                 bool need_leader);
+enum kafka_error replica_check_for_broker(const struct replica *replica,
+                                          int32_t current_leader_epoch, bool need_leader);
 
 /* Records a successful broker heartbeat that was sent at `since_ms` (monotonic clock). The broker's
  * session with the controller is valid for `session_ms` from then. After that, the broker assumes
@@ -243,7 +243,7 @@ struct replica_append {
     bool from_coordinator;          /* Selects log_append_as_coordinator. */
     struct memory_account *account; /* As in log_append_for_client; may be NULL. */
     /* The result of the append. */
-    int16_t error; /* Kafka error code. */
+    enum kafka_error error; /* Kafka error code. */
     const char *message;
     int64_t base_offset;
     int64_t log_append_time_ms;
@@ -298,7 +298,7 @@ bool replica_append_is_local_done(const struct replica_append *append);
  *
  * Errors: OFFSET_OUT_OF_RANGE if *offset is negative or above the high watermark, POLICY_VIOLATION
  * for a compact-only topic, and the errors of replica_check. */
-int16_t replica_delete_records(struct replica *replica, int64_t *offset);
+enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset);
 /* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
  * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);
@@ -341,7 +341,7 @@ struct replica_fetch {
      * session. */
     struct session_clock *clock;
     /* Outputs. The high watermark and log start offset are -1 after a leadership or epoch error. */
-    int16_t error;
+    enum kafka_error error;
     /* The leader epoch and end offset at which the follower's log diverges, or -1 if it does
      * not. */
     int32_t diverging_epoch;

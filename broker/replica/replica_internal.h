@@ -285,7 +285,7 @@ void replicas_apply_partition(struct replica_manager *manager, const struct imag
                               const struct image_partition *partition, struct config_cache *cache);
 /* Removes the replica and fails its waiting appends with `error`. The struct is freed once the log
  * has been deleted. */
-void replica_drop(struct replica *replica, int16_t error);
+void replica_drop(struct replica *replica, enum kafka_error error);
 /* Returns the partition's metadata as this replica has last applied it, or NULL if the replica has
  * been removed with its topic. Requires manager->image. */
 const struct image_partition *replica_metadata(const struct replica *replica);
@@ -405,7 +405,7 @@ void replica_resign(struct replica *replica);
  * requests that wait on this replica, such as delayed fetches. */
 void replica_advance(struct replica *replica);
 /* Fails every waiting append with `error`. */
-void replica_fail_appends(struct replica *replica, int16_t error);
+void replica_fail_appends(struct replica *replica, enum kafka_error error);
 /* Fails the appends that a full disk has blocked. Their records may still be written later. */
 void replica_reject_unwritten(struct replica *replica);
 /* Fails the waiting acks=all appends with NOT_LEADER_OR_FOLLOWER. */

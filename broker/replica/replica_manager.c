@@ -314,7 +314,7 @@ static void start_delete(struct replica *replica)
     }
 }
 
-void replica_drop(struct replica *replica, int16_t error)
+void replica_drop(struct replica *replica, enum kafka_error error)
 {
     struct replica_manager *manager = replica->manager;
     replica_table_remove(manager, replica);

@@ -263,8 +263,8 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     }
 }
 
-int16_t replica_check_for_broker(const struct replica *replica, int32_t current_leader_epoch,
-                                 bool need_leader)
+enum kafka_error replica_check_for_broker(const struct replica *replica,
+                                          int32_t current_leader_epoch, bool need_leader)
 {
     if (replica->state == REPLICA_FAILED) {
         return KAFKA_KAFKA_STORAGE_ERROR;
@@ -286,9 +286,10 @@ int16_t replica_check_for_broker(const struct replica *replica, int32_t current_
     return KAFKA_NONE;
 }
 
-int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch, bool need_leader)
+enum kafka_error replica_check(const struct replica *replica, int32_t current_leader_epoch,
+                               bool need_leader)
 {
-    int16_t error = replica_check_for_broker(replica, current_leader_epoch, need_leader);
+    enum kafka_error error = replica_check_for_broker(replica, current_leader_epoch, need_leader);
     if (error == KAFKA_NONE && need_leader && replica_is_restoring(replica)) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }

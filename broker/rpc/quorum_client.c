@@ -118,7 +118,7 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
  * These are the first requests that a node sends to a peer. */
 static bool is_mismatch(int16_t api_key, const void *response)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (api_key == WIRE_FETCH) {
         error = ((const struct fetch_response *)response)->error_code;
     } else if (api_key == WIRE_VOTE) {

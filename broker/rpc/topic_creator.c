@@ -82,7 +82,8 @@ const char *topic_creator_last_error(const struct topic_creator *creator, const 
                                                                             : NULL;
 }
 
-static void report_failure(struct pending_creation *topic, int16_t error, struct wire_str message)
+static void report_failure(struct pending_creation *topic, enum kafka_error error,
+                           struct wire_str message)
 {
     struct env *env = topic->creator->env;
     bool has_remedy =
@@ -102,7 +103,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 {
     struct pending_creation *topic = CONTAINER_OF(call, struct pending_creation, call);
     const struct create_topics_response *response = result->response;
-    int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
+    enum kafka_error error = KAFKA_UNKNOWN_SERVER_ERROR;
     struct wire_str message = wire_str(result->error_message);
     if (response != NULL && response->topics.count == 1) {
         error = response->topics.items[0].error_code;

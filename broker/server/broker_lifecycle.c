@@ -52,7 +52,7 @@ static void arm_timer(struct broker *broker, int64_t delay_ms)
     controller_request_resend_after(&broker->registration.request, broker->env, delay_ms);
 }
 
-static const char *registration_hint(int16_t error)
+static const char *registration_hint(enum kafka_error error)
 {
     return error == KAFKA_UNSUPPORTED_VERSION
                ? ": the cluster has finalized a feature that this broker does not support; list "
@@ -82,7 +82,7 @@ static void fail_as_duplicate(struct broker *broker, const char *cause)
 static void on_initial_timeout(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, registration.initial_timer);
-    int16_t error = broker->registration.last_error;
+    enum kafka_error error = broker->registration.last_error;
     int32_t timeout_ms =
         settings_int(broker->settings->values, "initial.broker.registration.timeout.ms");
     struct err_text text;
@@ -118,7 +118,7 @@ static void on_registered(void *ctx, const void *body)
     struct broker *broker = ctx;
     struct registration *self = &broker->registration;
     const struct broker_registration_response *response = body;
-    int16_t error = response->error_code;
+    enum kafka_error error = response->error_code;
     int64_t epoch = response->broker_epoch;
     if (error == KAFKA_NONE) {
         self->request.failures = 0;
@@ -269,7 +269,7 @@ static bool is_controller_needed(const struct broker *broker)
  * - If another process registered with the same id, this broker exits, so that the two do not both
  *   act as leader. A node that is also a controller keeps running, because the quorum may need
  *   it. */
-static void on_registration_lost(struct broker *broker, int16_t error)
+static void on_registration_lost(struct broker *broker, enum kafka_error error)
 {
     struct registration *self = &broker->registration;
     bool unregistered = error == KAFKA_BROKER_ID_NOT_REGISTERED;
@@ -297,7 +297,7 @@ static void on_heartbeat(void *ctx, const void *body)
     struct broker *broker = ctx;
     struct registration *self = &broker->registration;
     const struct broker_heartbeat_response *response = body;
-    int16_t error = response->error_code;
+    enum kafka_error error = response->error_code;
     bool should_shut_down = response->should_shut_down;
     bool fenced = response->is_fenced;
     if (error == KAFKA_NONE) {

@@ -26,7 +26,8 @@ static void on_registered(void *ctx, const void *response)
 {
     struct broker *broker = ctx;
     struct controller_registration *self = &broker->controller_registration;
-    int16_t error = ((const struct controller_registration_response *)response)->error_code;
+    enum kafka_error error =
+        ((const struct controller_registration_response *)response)->error_code;
     if (error != KAFKA_NONE) {
         env_log(broker->env, warning_limit_level(broker->env, &self->request.warning, error),
                 "registration of controller %d failed: %s; retrying", broker->node_id,

@@ -78,11 +78,11 @@ static void apply_response(struct broker *broker,
     struct assignments *self = &broker->assignments;
     int32_t rejected = 0;
     int32_t accepted = 0;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(directory, response->directories) {
         FOR_EACH_ITEM(topic, directory->topics) {
             FOR_EACH_ITEM(partition, topic->partitions) {
-                int16_t code = partition->error_code;
+                enum kafka_error code = partition->error_code;
                 struct replica_dir_assignment assignment = {
                     topic->topic_id, partition->partition_index, directory->id};
                 replicas_assignment_reported(broker->replicas, &assignment, code == KAFKA_NONE);

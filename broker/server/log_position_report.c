@@ -28,7 +28,8 @@ static bool describe_log(const struct replica *replica,
 {
     const struct log *log = replica_log(replica);
     struct log_position position = {.last_epoch = -1, .end_offset = -1};
-    int16_t error = replica_log_position(replica, replica_leader_epoch(replica), -1, &position);
+    enum kafka_error error =
+        replica_log_position(replica, replica_leader_epoch(replica), -1, &position);
     *out = (struct broker_heartbeat_request_log_position){
         .topic_id = *replica_topic_id(replica),
         .partition = replica_partition(replica),

@@ -442,8 +442,8 @@ static int16_t kraft_version(void *ctx)
     return quorum_kraft_version(((struct broker *)ctx)->quorum);
 }
 
-static int16_t upgrade_kraft(void *ctx, int32_t epoch, int16_t level, bool validate_only,
-                             struct err_text *text)
+static enum kafka_error upgrade_kraft(void *ctx, int32_t epoch, int16_t level, bool validate_only,
+                                      struct err_text *text)
 {
     return quorum_upgrade(((struct broker *)ctx)->quorum, epoch, level, validate_only, text);
 }

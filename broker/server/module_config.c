@@ -333,8 +333,8 @@ struct groups_config module_config_groups(struct broker *broker)
     return config;
 }
 
-static int16_t check_config(void *ctx, enum image_resource type, const char *name, const char *key,
-                            const char *value, struct err_text *text)
+static enum kafka_error check_config(void *ctx, enum image_resource type, const char *name,
+                                     const char *key, const char *value, struct err_text *text)
 {
     const struct broker *broker = ctx;
     if (value == NULL) {
@@ -359,8 +359,9 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
     return KAFKA_NONE;
 }
 
-static int16_t check_combination(void *ctx, const struct image *image, enum image_resource type,
-                                 const char *name, struct err_text *text)
+static enum kafka_error check_combination(void *ctx, const struct image *image,
+                                          enum image_resource type, const char *name,
+                                          struct err_text *text)
 {
     const struct broker *broker = ctx;
     const struct resource_config *resource = resource_config_of((int)type);

@@ -50,7 +50,7 @@ struct registration {
     struct uuid incarnation_id;
     int64_t broker_epoch;
     struct controller_request request; /* A BrokerRegistration or a BrokerHeartbeat. */
-    int16_t last_error;                /* The last rejection by a controller, or KAFKA_NONE. */
+    enum kafka_error last_error;       /* The last rejection by a controller, or KAFKA_NONE. */
     struct env_timer initial_timer;    /* Expires after initial.broker.registration.timeout.ms. */
     int64_t heartbeat_ms;              /* When the last heartbeat was sent. */
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */

@@ -192,7 +192,7 @@ static void on_produced(struct rpc_entry *entry, const struct client_result *res
         retry(letters, response == NULL ? result->error_message : "the response is incomplete");
         return;
     }
-    int16_t error = response->responses.items[0].partition_responses.items[0].error_code;
+    enum kafka_error error = response->responses.items[0].partition_responses.items[0].error_code;
     if (kafka_error_retriable(error) && error != KAFKA_CORRUPT_MESSAGE) {
         /* A new topic, or a new leader, is not ready at once. */
         bool is_expected = error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_UNKNOWN_TOPIC_ID;

@@ -407,7 +407,7 @@ in_flight_acknowledge(struct in_flight *records, const struct in_flight_actor *a
 {
     struct in_flight_outcome outcome = {0};
     struct in_flight_ranges changes = {0};
-    int16_t error = KAFKA_INVALID_RECORD_STATE;
+    enum kafka_error error = KAFKA_INVALID_RECORD_STATE;
     const char *message = NULL;
     int64_t offset = records->start_offset;
     size_t cursor = 0;

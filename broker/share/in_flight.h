@@ -113,8 +113,8 @@ void in_flight_acquire(struct in_flight *records, const struct in_flight_actor *
 void in_flight_skip_to(struct in_flight *records, int64_t log_start_offset);
 
 struct in_flight_outcome {
-    int16_t error;       /* INVALID_REQUEST or INVALID_RECORD_STATE; nothing has changed then. */
-    const char *message; /* Static. NULL without an error. */
+    enum kafka_error error; /* INVALID_REQUEST or INVALID_RECORD_STATE; nothing has changed then. */
+    const char *message;    /* Static. NULL without an error. */
     bool needs_write;
     int64_t counts[SHARE_ACK_TYPES]; /* The offsets that were acknowledged, by type. */
 };

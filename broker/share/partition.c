@@ -36,7 +36,7 @@ static void wake_all(struct share_partition *p)
     }
 }
 
-static void complete(struct list *acknowledgements, int16_t error)
+static void complete(struct list *acknowledgements, enum kafka_error error)
 {
     LIST_DRAIN(each, acknowledgements, struct share_acknowledgement, node) {
         each->error = error;
@@ -49,7 +49,7 @@ static void complete(struct list *acknowledgements, int16_t error)
 }
 
 /* Forgets the state and the locks. The next fetch loads the partition again. */
-static void unload(struct share_partition *p, int16_t error)
+static void unload(struct share_partition *p, enum kafka_error error)
 {
     persister_cancel(&p->call);
     MEM_FREE_AND_NULL(p->written);
@@ -108,10 +108,10 @@ static void unload_if_deposed(struct share_partition *p)
 }
 
 /* Returns the error that a client receives for the failed call, as in Kafka. */
-static int16_t report_failure(const struct share_partition *p, const char *action)
+static enum kafka_error report_failure(const struct share_partition *p, const char *action)
 {
     struct shares *shares = p->group->shares;
-    int16_t error = p->state.error;
+    enum kafka_error error = p->state.error;
     if (error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_FENCED_STATE_EPOCH) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
@@ -154,7 +154,7 @@ static void activate(struct share_partition *p, int64_t start_offset,
     p->phase = PARTITION_ACTIVE;
 }
 
-static void fail_load(struct share_partition *p, int16_t error)
+static void fail_load(struct share_partition *p, enum kafka_error error)
 {
     /* The next fetch simply tries again, because clients do not expect this error from a fetch. */
     p->load_error = error == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_NONE : error;
@@ -253,7 +253,8 @@ static void choose_start(struct share_partition *p, struct replica *replica)
     }
 }
 
-bool share_partition_load(struct share_partition *p, struct replica *replica, int16_t *error)
+bool share_partition_load(struct share_partition *p, struct replica *replica,
+                          enum kafka_error *error)
 {
     unload_if_deposed(p);
     *error = p->load_error;
@@ -270,7 +271,7 @@ bool share_partition_load(struct share_partition *p, struct replica *replica, in
 static void on_written(struct persister_call *call)
 {
     struct share_partition *p = call->ctx;
-    int16_t error = p->state.error == KAFKA_NONE ? KAFKA_NONE : report_failure(p, "write");
+    enum kafka_error error = p->state.error == KAFKA_NONE ? KAFKA_NONE : report_failure(p, "write");
     MEM_FREE_AND_NULL(p->written);
     complete(&p->sent, error);
     if (error == KAFKA_NONE) {

@@ -164,7 +164,7 @@ void share_session_detach(struct share_session *session)
     session->request = NULL;
 }
 
-static void abort_request(struct share_session *session, int16_t error)
+static void abort_request(struct share_session *session, enum kafka_error error)
 {
     if (session->request != NULL) {
         session->request->abort(session->request, error);
@@ -227,8 +227,8 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
     return session;
 }
 
-int16_t share_session_attach(struct shares *shares, const struct share_session_key *key,
-                             struct share_request *request, struct share_session **out)
+enum kafka_error share_session_attach(struct shares *shares, const struct share_session_key *key,
+                                      struct share_request *request, struct share_session **out)
 {
     ASSERT(key->group_id.size > 0 && key->member_id.size > 0);
     struct share_group *group = HASH_GET(shares->groups, key->group_id.data, key->group_id.size);

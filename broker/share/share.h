@@ -66,7 +66,7 @@ struct share_request {
      * Returns true if the request is waiting for records. */
     bool (*wake)(struct share_request *request);
     /* Called when the session ends or another request takes it. It must detach and respond. */
-    void (*abort)(struct share_request *request, int16_t error);
+    void (*abort)(struct share_request *request, enum kafka_error error);
 };
 
 /* Identifies the session of a request. */
@@ -82,8 +82,8 @@ struct share_session_key {
  * its session again keeps its locks. `request` is attached to the session.
  *
  * Errors: SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED. */
-int16_t share_session_attach(struct shares *shares, const struct share_session_key *key,
-                             struct share_request *request, struct share_session **out);
+enum kafka_error share_session_attach(struct shares *shares, const struct share_session_key *key,
+                                      struct share_request *request, struct share_session **out);
 void share_session_detach(struct share_session *session);
 /* Releases the session's records and frees it. An attached request is aborted. */
 void share_session_close(struct share_session *session);
@@ -101,7 +101,7 @@ struct share_session_part {
     /* Entry in share_session_due(). The attached request may move it to a list of its own, and
      * unlinks it if the partition has nothing to deliver. */
     struct list due;
-    int16_t sent_error; /* For the handler: the error in the partition's last result. */
+    enum kafka_error sent_error; /* For the handler: the error in the partition's last result. */
     /* Private. */
     UT_hash_handle hh;
     struct share_session *session;
@@ -124,7 +124,7 @@ struct share_fetch {
     /* Acquire nothing, and only estimate available_bytes, up to about limits.max_bytes. */
     bool only_measures;
     /* Results. The caller frees acquired.items and releases `records`. */
-    int16_t error;
+    enum kafka_error error;
     const char *message; /* Static, or NULL. */
     int64_t available_bytes;
     struct in_flight_ranges acquired;
@@ -145,7 +145,7 @@ struct share_acknowledgement {
     struct list node;
     /* Called with the final result. It must only schedule work. */
     void (*done)(struct share_acknowledgement *acknowledgement);
-    int16_t error;
+    enum kafka_error error;
     const char *message; /* Static, or NULL. */
 };
 

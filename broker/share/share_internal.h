@@ -97,7 +97,7 @@ struct share_partition {
     struct share_group *group;
     struct list users; /* The session parts that refer to it, the least recently served first. */
     enum share_partition_phase phase;
-    int16_t load_error; /* Why the last load failed, until a fetch has reported it. */
+    enum kafka_error load_error; /* Why the last load failed, until a fetch has reported it. */
     int32_t leader_epoch;
     int32_t state_epoch;
     struct in_flight records;
@@ -144,7 +144,7 @@ bool share_partition_join(struct share_session_part *part, bool may_create);
 void share_partition_leave(struct share_session_part *part);
 /* Returns true if the share partition is active. Otherwise starts loading it, or sets *error. */
 bool share_partition_load(struct share_partition *partition, struct replica *replica,
-                          int16_t *error);
+                          enum kafka_error *error);
 /* Returns the replica, or NULL if this broker has stopped leading it since the load. */
 struct replica *share_partition_replica(struct share_partition *partition);
 /* Schedules whatever a change of the partition calls for, such as a write. */

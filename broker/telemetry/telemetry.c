@@ -158,7 +158,8 @@ static struct instance *renew_instance(struct telemetry *telemetry,
     return instance;
 }
 
-int16_t telemetry_on_get(struct telemetry *telemetry, const struct telemetry_client *client)
+enum kafka_error telemetry_on_get(struct telemetry *telemetry,
+                                  const struct telemetry_client *client)
 {
     struct instance *instance = renew_instance(telemetry, client);
     if (instance == NULL) {
@@ -177,8 +178,8 @@ int16_t telemetry_on_get(struct telemetry *telemetry, const struct telemetry_cli
     return KAFKA_NONE;
 }
 
-static int16_t check_push(struct pacing *pacing, const struct telemetry_client *client,
-                          const struct telemetry_push *push, int64_t now_ms)
+static enum kafka_error check_push(struct pacing *pacing, const struct telemetry_client *client,
+                                   const struct telemetry_push *push, int64_t now_ms)
 {
     bool was_terminated = pacing->terminated;
     pacing->terminated = push->terminating;
@@ -248,13 +249,14 @@ static void warn(struct telemetry *telemetry, const struct telemetry_client *cli
     }
 }
 
-int16_t telemetry_on_push(struct telemetry *telemetry, const struct telemetry_client *client,
-                          const struct telemetry_push *push)
+enum kafka_error telemetry_on_push(struct telemetry *telemetry,
+                                   const struct telemetry_client *client,
+                                   const struct telemetry_push *push)
 {
     struct instance *instance = renew_instance(telemetry, client);
     struct pacing untracked = {.may_push = true};
     struct pacing *pacing = instance != NULL ? &instance->pacing : &untracked;
-    int16_t error = check_push(pacing, client, push, env_now_ms(telemetry->env));
+    enum kafka_error error = check_push(pacing, client, push, env_now_ms(telemetry->env));
     pacing->may_get =
         error == KAFKA_UNKNOWN_SUBSCRIPTION_ID || error == KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
     if (error != KAFKA_NONE) {

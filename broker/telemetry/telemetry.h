@@ -28,7 +28,7 @@ struct telemetry_push {
     int32_t subscription_id;
     bool terminating;
     /* The Kafka error of the codec, the size or the payload, which the other checks precede. */
-    int16_t error;
+    enum kafka_error error;
     const struct telemetry_payload *payload;
 };
 
@@ -36,12 +36,14 @@ struct telemetry *telemetry_new(struct env *env);
 void telemetry_free(struct telemetry *telemetry); /* Accepts NULL. */
 
 /* Records a GetTelemetrySubscriptions request. Returns 0, or THROTTLING_QUOTA_EXCEEDED. */
-int16_t telemetry_on_get(struct telemetry *telemetry, const struct telemetry_client *client);
+enum kafka_error telemetry_on_get(struct telemetry *telemetry,
+                                  const struct telemetry_client *client);
 /* Records a PushTelemetry request, and replaces the instance's points if it returns 0. Otherwise
  * returns INVALID_REQUEST after a terminating push, THROTTLING_QUOTA_EXCEEDED,
  * UNKNOWN_SUBSCRIPTION_ID or push->error. */
-int16_t telemetry_on_push(struct telemetry *telemetry, const struct telemetry_client *client,
-                          const struct telemetry_push *push);
+enum kafka_error telemetry_on_push(struct telemetry *telemetry,
+                                   const struct telemetry_client *client,
+                                   const struct telemetry_push *push);
 
 struct telemetry_totals {
     int64_t instances;

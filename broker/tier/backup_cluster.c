@@ -403,7 +403,8 @@ static void submit_cluster_task(struct cluster_description *cluster)
 static void fetch_next_groups(struct cluster_description *cluster);
 
 /* Returns true, and notes the problem, if a coordinator has not answered fully. */
-static bool note_failure(struct rpc_entry *entry, const struct client_result *result, int16_t code)
+static bool note_failure(struct rpc_entry *entry, const struct client_result *result,
+                         enum kafka_error code)
 {
     if (result->response == NULL || code != KAFKA_NONE) {
         err_set(

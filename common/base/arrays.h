@@ -18,14 +18,16 @@
 
 /* The macros below take a struct with `items` and `count`. A null array has the count -1. */
 #define FOR_EACH_ITEM(item, array) FOR_EACH(item, (array).items, (array).count)
-/* Allocates zeroed room for `size` elements, and leaves the count as it is. */
+/* Allocates zeroed room for `size` elements and a spare one, and leaves the count as it is. `size`
+ * may be the -1 of a null array. */
 #define ITEMS_RESERVE(arena, array, size)                                                          \
     ((array).items = arena_array(arena, (size_t)(size) + 1, sizeof *(array).items))
 /* Gives the array `size` zeroed elements, and evaluates to the first. */
 #define ITEMS_NEW(arena, array, size)                                                              \
     ((array).count = (int32_t)(size), ITEMS_RESERVE(arena, array, size))
 
-/* Like ITEMS_RESERVE and ITEMS_NEW, but without a spare element at the end. */
+/* Like ITEMS_RESERVE and ITEMS_NEW, but without the spare element, which would count against a
+ * memory limit. `size` must not be negative. */
 #define ITEMS_RESERVE_EXACT(arena, array, size)                                                    \
     ((array).items = arena_array(arena, (size_t)(size), sizeof *(array).items))
 #define ITEMS_NEW_EXACT(arena, array, size)                                                        \

@@ -57,10 +57,15 @@ void err_wrap(struct err_text *t, const char *fmt, ...) __attribute__((format(pr
 /* Sets the message as err_set() does, and evaluates to `code`. */
 #define ERR_FAIL(t, code, ...) (err_set(t, __VA_ARGS__), (code))
 
-/* Returns the result of `call` from the enclosing function unless it is ERR_NONE or KAFKA_NONE. */
+/* Returns the result of `call` from the enclosing function unless it is ERR_NONE or KAFKA_NONE.
+ * The result keeps its type, so the compiler rejects a function that returns the other kind of
+ * code. An int is rejected because its kind is unknown; enum kafka_error is compatible with short.
+ */
 #define RETURN_IF_ERROR(call)                                                                      \
     do {                                                                                           \
         __auto_type error_ = (call);                                                               \
+        _Static_assert(_Generic(error_, enum err : 1, short : 1, default : 0),                     \
+                       "RETURN_IF_ERROR takes an enum err or an enum kafka_error");                \
         if (error_ != 0) {                                                                         \
             return error_;                                                                         \
         }                                                                                          \

@@ -126,7 +126,7 @@ static void metadata_done(void *ctx, const struct client_result *result)
     ASSERT(c->metadata_in_flight);
     c->metadata_in_flight = false;
     enum err error = result->error;
-    int16_t code = result->kafka_error;
+    enum kafka_error code = result->kafka_error;
     struct err_text why;
     err_set(&why, "%s", result->error_message);
     if (result->response != NULL) {
@@ -212,7 +212,8 @@ static const void *build_find_coordinator(void *ctx, int16_t version)
     return &co->request;
 }
 
-static void fail_group(const struct coordinator *co, enum err error, int16_t code, const char *why)
+static void fail_group(const struct coordinator *co, enum err error, enum kafka_error code,
+                       const char *why)
 {
     LIST_FOREACH_ENTRY(pending, &co->cluster->waiting, struct pending_request, node) {
         if (pending->coordinator == co) {
@@ -221,7 +222,7 @@ static void fail_group(const struct coordinator *co, enum err error, int16_t cod
     }
 }
 
-static enum err error_of_code(int16_t code)
+static enum err error_of_code(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_COORDINATOR_NOT_AVAILABLE:

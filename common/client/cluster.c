@@ -109,7 +109,7 @@ static void pending_unqueue(struct pending_request *pending)
     pending->link = NULL;
 }
 
-void pending_fail(struct pending_request *pending, enum err error, int16_t kafka_error,
+void pending_fail(struct pending_request *pending, enum err error, enum kafka_error kafka_error,
                   const char *why)
 {
     ASSERT(error != ERR_NONE);

@@ -58,7 +58,7 @@ struct pending_request {
     bool needs_metadata;       /* waiting for a metadata refresh */
     struct cluster_link *link; /* the connection that the request is waiting for */
     enum err error;
-    int16_t kafka_error;
+    enum kafka_error kafka_error;
     char *why;
     int64_t created_ms;
 };
@@ -117,7 +117,7 @@ enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_te
 void pending_new(struct cluster *c, struct cluster_target target,
                  const struct client_request *request, int64_t now_ms);
 /* Fails a request that has not been sent yet. Its callback runs at the end of cluster_tick. */
-void pending_fail(struct pending_request *pending, enum err error, int16_t kafka_error,
+void pending_fail(struct pending_request *pending, enum err error, enum kafka_error kafka_error,
                   const char *why);
 
 /* Returns the pool entry for an address, creating it if necessary. */

@@ -29,8 +29,9 @@ struct client_result {
     /* True if the request failed before any byte was passed to the transport. Otherwise the broker
      * may have executed it, whatever `error` is. */
     bool not_sent;
-    int16_t kafka_error; /* error code of a failed Metadata or FindCoordinator lookup, else 0 */
-    int16_t version;     /* API version of the response */
+    enum kafka_error
+        kafka_error; /* error code of a failed Metadata or FindCoordinator lookup, else 0 */
+    int16_t version; /* API version of the response */
     /* The decoded response struct, valid only during the callback. NULL on error and for Produce
      * with acks=0. */
     const void *response;

@@ -81,7 +81,7 @@ static enum err handle_api_versions(struct client_conn *c, struct buf *frame, st
     /* Peek at the error code, which is the first field of every ApiVersions response. An
      * UNSUPPORTED_VERSION response is encoded as version 0, whichever version was requested. */
     struct wire_in peek = in;
-    int16_t code = wire_get_i16(&peek);
+    enum kafka_error code = wire_get_i16(&peek);
     if (peek.error == ERR_NONE && code == KAFKA_UNSUPPORTED_VERSION && tried > 0) {
         send_api_versions(c, fallback_version(in, tried), now_ms);
         return ERR_NONE;

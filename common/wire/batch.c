@@ -70,7 +70,7 @@ bool batch_crc_ok(const void *data, const struct batch *b)
     return crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START) == b->crc;
 }
 
-int16_t batch_check_produced(const struct batch *b, const char **message)
+enum kafka_error batch_check_produced(const struct batch *b, const char **message)
 {
     *message = NULL;
     if (batch_codec(b) > BATCH_ZSTD) {

@@ -63,7 +63,7 @@ bool batch_crc_ok(const void *data, const struct batch *b);
 
 /* Checks the header fields of a producer's batch, without its checksum or records. Returns a Kafka
  * error code and sets *message to a static text or NULL. Source: Kafka's LogValidator. */
-int16_t batch_check_produced(const struct batch *b, const char **message);
+enum kafka_error batch_check_produced(const struct batch *b, const char **message);
 
 /* True if the records have timestamps but the header does not give their maximum. Sarama up to
  * 1.45.0 sends such batches, and Barnabas used to store them uncorrected. */

@@ -56,7 +56,8 @@ def min_element_bytes(message, field):
 def c_member(message, field):
     base = 'struct %s_%s' % (message.name, field.type)
     if not field.is_struct():
-        base = PRIMITIVES[field.type][0]
+        is_error_code = field.type == 'int16' and field.name.endswith(('error_code', '_error'))
+        base = 'enum kafka_error' if is_error_code else PRIMITIVES[field.type][0]
     if field.array:
         return '    struct {\n        %s *items;\n        int32_t count;\n    } %s;' % (
             base, field.name)

@@ -1,6 +1,6 @@
 #include "common/wire/kafka_error.h"
 
-const char *kafka_error_name(int16_t code)
+const char *kafka_error_name(enum kafka_error code)
 {
     switch (code) {
 #define X(name, number, retriable)                                                                 \
@@ -13,7 +13,7 @@ const char *kafka_error_name(int16_t code)
     }
 }
 
-bool kafka_error_retriable(int16_t code)
+bool kafka_error_retriable(enum kafka_error code)
 {
     static const bool retriable[] = {
 #define X(name, number, flag) [(number) + 1] = (flag),

@@ -144,13 +144,20 @@
     X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135, false)                                      \
     X(CONTROLLER_ID_NOT_REGISTERED, 136, false)
 
-enum kafka_error {
+/* The type has the size of the protocol's int16, so messages hold it directly. A value from a peer
+ * may be none of the listed ones. */
+enum __attribute__((packed)) kafka_error {
 #define X(name, code, retriable) KAFKA_##name = (code),
     KAFKA_ERROR_TABLE(X)
 #undef X
 };
 
+_Static_assert(_Generic((enum kafka_error)0, int16_t
+                        : true, default
+                        : false),
+               "the codec reads and writes error codes as int16_t");
+
 /* Returns a static name such as "NOT_LEADER_OR_FOLLOWER", or "UNKNOWN_ERROR_CODE". */
-const char *kafka_error_name(int16_t code);
+const char *kafka_error_name(enum kafka_error code);
 /* Returns true if Kafka's clients retry after this error, and false for unknown codes. */
-bool kafka_error_retriable(int16_t code);
+bool kafka_error_retriable(enum kafka_error code);

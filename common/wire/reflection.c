@@ -118,7 +118,7 @@ void wire_value_move_item(struct wire_value array, int32_t from, int32_t to)
             wire_element_size(array.field));
 }
 
-void wire_value_remove_failed(struct wire_value array, const int16_t *errors)
+void wire_value_remove_failed(struct wire_value array, const enum kafka_error *errors)
 {
     int32_t count = wire_value_count(array);
     int32_t kept = 0;
@@ -173,8 +173,8 @@ static void fill_rejected_field(struct wire_value to, struct wire_value requeste
     }
 }
 
-void wire_value_reject(struct wire_value result, struct wire_value requested, int16_t error,
-                       const char *message, struct arena *arena)
+void wire_value_reject(struct wire_value result, struct wire_value requested,
+                       enum kafka_error error, const char *message, struct arena *arena)
 {
     bool has_error_code = false;
     wire_struct_defaults(result.type, result.at);
@@ -190,7 +190,7 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
                 wire_value_set_items(to, NULL, -1);
             }
         } else if (strcmp(to.field->name, "error_code") == 0) {
-            *(int16_t *)to.at = error;
+            *(enum kafka_error *)to.at = error;
             has_error_code = true;
         } else if (strcmp(to.field->name, "error_message") == 0) {
             *(struct wire_str *)to.at = wire_str(message);
@@ -209,15 +209,15 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
     }
 }
 
-static int16_t count_errors(const struct wire_struct *type, int16_t version, const uint8_t *from,
-                            int64_t *counts, int size)
+static enum kafka_error count_errors(const struct wire_struct *type, int16_t version,
+                                     const uint8_t *from, int64_t *counts, int size)
 {
-    int16_t last = 0;
+    enum kafka_error last = KAFKA_NONE;
     FOR_EACH(f, type->fields, type->count) {
         const void *at = from + f->offset;
         if (f->kind == WIRE_KIND_I16 && wire_field_exists(f, version) &&
             (strcmp(f->name, "error_code") == 0 || strcmp(f->name, "partition_error_code") == 0)) {
-            int16_t code = *(const int16_t *)at;
+            enum kafka_error code = *(const int16_t *)at;
             last = code != 0 ? code : last;
             if (counts != NULL) {
                 counts[code >= 0 && code + 1 < size ? code + 1 : 0]++;
@@ -228,7 +228,7 @@ static int16_t count_errors(const struct wire_struct *type, int16_t version, con
             for (int32_t i = 0; i < array->count; i++) {
                 const uint8_t *item =
                     (const uint8_t *)array->items + (size_t)i * f->type->size_bytes;
-                int16_t code = count_errors(f->type, version, item, counts, size);
+                enum kafka_error code = count_errors(f->type, version, item, counts, size);
                 last = code != 0 ? code : last;
             }
         }
@@ -236,8 +236,8 @@ static int16_t count_errors(const struct wire_struct *type, int16_t version, con
     return last;
 }
 
-int16_t wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
-                          int64_t *counts, int size)
+enum kafka_error wire_count_errors(const struct wire_message *message, int16_t version,
+                                   const void *response, int64_t *counts, int size)
 {
     return count_errors(&message->body, version, response, counts, size);
 }

@@ -34,7 +34,7 @@ void wire_value_set_items(struct wire_value array, void *items, int32_t count);
 /* Overwrites element `to` of an array with element `from`. */
 void wire_value_move_item(struct wire_value array, int32_t from, int32_t to);
 /* Removes each element i for which errors[i] is not 0, in place. */
-void wire_value_remove_failed(struct wire_value array, const int16_t *errors);
+void wire_value_remove_failed(struct wire_value array, const enum kafka_error *errors);
 
 /* Overwrites `to` with a deep copy of `from`, allocated from `arena`. They may belong to different
  * messages, such as a request and the record that stores it. The fields of structs are matched by
@@ -46,8 +46,8 @@ void wire_value_copy(struct wire_value to, struct wire_value from, struct arena 
  * request or request element. The result repeats the names, ids and partition indexes, and has the
  * error in the outermost structs that have an error code. It points into `requested`, `message` and
  * `arena`. Source: the getErrorResponse methods of Kafka 4.4.0. */
-void wire_value_reject(struct wire_value result, struct wire_value requested, int16_t error,
-                       const char *message, struct arena *arena);
+void wire_value_reject(struct wire_value result, struct wire_value requested,
+                       enum kafka_error error, const char *message, struct arena *arena);
 
 /* Counts the array elements in a struct, at all depths. An element counts once more for every
  * `name_bytes` bytes in the name (the first string) of each struct that encloses it. */
@@ -56,5 +56,5 @@ int64_t wire_value_count_nested(struct wire_value value, int32_t name_bytes);
 /* Increments counts[code + 1] for each error code in a response, at all depths. A code that does
  * not fit into the `size` counts is treated as -1 (UNKNOWN_SERVER_ERROR). `counts` may be NULL.
  * Returns the last code that is not 0, or 0. */
-int16_t wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
-                          int64_t *counts, int size);
+enum kafka_error wire_count_errors(const struct wire_message *message, int16_t version,
+                                   const void *response, int64_t *counts, int size);

@@ -37,7 +37,7 @@ struct api_call {
     void *ctx;
 
     /* Result: the Kafka error code if the whole request was rejected, else 0. */
-    int16_t error_code;
+    enum kafka_error error_code;
     /* Result: the buffer that holds the records of a Fetch or FetchSnapshot response, or NULL.
      * The caller must release this reference. */
     struct buf *records;

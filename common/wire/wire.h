@@ -12,6 +12,7 @@
 #include <endian.h>
 
 #include "common/base/uuid.h"
+#include "common/wire/kafka_error.h"
 
 /* A protocol string: UTF-8 with U+0000 stored as C0 80 (see common/base/utf8.h). The struct does
  * not own `data`, which has no NUL terminator. A size of -1 means a null string. */

@@ -84,7 +84,7 @@ static void fail(struct record_producer *p, bool retriable, const char *why)
 }
 
 static void fail_request(struct record_producer *p, const struct client_result *result,
-                         int16_t code, struct wire_str detail)
+                         enum kafka_error code, struct wire_str detail)
 {
     if (result->error != ERR_NONE) {
         fail(p, result->error != ERR_UNSUPPORTED && result->error != ERR_ACCESS,
@@ -214,7 +214,7 @@ static void acknowledge_batch(struct record_producer *p, struct partition_queue 
     p->deadline_ms = uv_now(p->timer.loop) + (uint64_t)p->client.retry_ms;
 }
 
-static bool can_follow_append(int16_t code)
+static bool can_follow_append(enum kafka_error code)
 {
     return code == KAFKA_UNKNOWN_SERVER_ERROR || code == KAFKA_REQUEST_TIMED_OUT ||
            code == KAFKA_NOT_LEADER_OR_FOLLOWER || code == KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND ||

@@ -354,7 +354,7 @@ static void on_queued_response(void *ctx, const struct client_result *result)
     if (result->response != NULL && q->request.timeout_ms > RETRY_MS) {
         struct wire_value response =
             wire_value_view(wire_api_of(q->request.api_key)->response, 0, result->response);
-        const int16_t *code = wire_value_field(response, "error_code").at;
+        const enum kafka_error *code = wire_value_field(response, "error_code").at;
         if (*code == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
             uv_timer_start(&q->client->queue_timer, on_queue_timer, RETRY_MS, 0);
             return;

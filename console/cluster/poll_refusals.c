@@ -75,7 +75,7 @@ bool poll_should_repeat(struct call *c, const struct client_result *result)
     return true;
 }
 
-static int16_t *find_error_code(const struct call *c, const void *response)
+static enum kafka_error *find_error_code(const struct call *c, const void *response)
 {
     const struct describe_configs_response *configs = response;
     if (c->api->key == WIRE_DESCRIBE_CONFIGS) {
@@ -90,7 +90,8 @@ static int16_t *find_error_code(const struct call *c, const void *response)
 /* Returns true if the result is a refusal, and then remembers it. */
 static bool note_result(struct refusal *r, const struct call *c, const struct client_result *result)
 {
-    const int16_t *code = result->response != NULL ? find_error_code(c, result->response) : NULL;
+    const enum kafka_error *code =
+        result->response != NULL ? find_error_code(c, result->response) : NULL;
     if (code != NULL) {
         r->has_succeeded = *code == KAFKA_NONE;
         /* A quorum's health stays unknown after an error that is not clearly a refusal. */
@@ -104,7 +105,7 @@ static bool note_result(struct refusal *r, const struct call *c, const struct cl
         return false;
     }
     uint64_t now_ms = uv_now(c->poll->loop);
-    r->code = code != NULL ? *code : (int16_t)KAFKA_UNSUPPORTED_VERSION;
+    r->code = code != NULL ? *code : KAFKA_UNSUPPORTED_VERSION;
     r->cause = code != NULL ? kafka_error_name(*code) : "it closes the connection";
     r->first_ms = r->first_ms != 0 ? r->first_ms : now_ms;
     r->retry_ms = now_ms + MIN(MIN_PAUSE_MS + 4 * (now_ms - r->first_ms), MAX_PAUSE_MS);

@@ -13,7 +13,8 @@
 enum { PROBE_EVERY_MS = 30000 };
 
 /* Records the status of a response. Returns true if its `count` entries should be added. */
-static bool begin_listing(struct call *c, enum security_kind kind, int16_t error_code, size_t count)
+static bool begin_listing(struct call *c, enum security_kind kind, enum kafka_error error_code,
+                          size_t count)
 {
     struct model *m = c->poll->draft;
     struct model_part *part = &m->parts[c->part];

@@ -55,7 +55,7 @@ enum { REFUSABLE_APIS = 4 };
 /* Whether the cluster forbids one kind of request (poll_refusals.c). Times are from uv_now(). */
 struct refusal {
     bool has_succeeded;
-    int16_t code;
+    enum kafka_error code;
     const char *cause;
     uint64_t first_ms;
     uint64_t retry_ms;

@@ -18,7 +18,7 @@ void *recovery_copy_response(int16_t api_key, const void *response, struct arena
     struct wire_value copy =
         wire_value_of(api->response, 0, arena_alloc(arena, wire_message_size(api->response)));
     wire_value_copy(copy, wire_value_view(api->response, 0, response), arena);
-    int16_t code = *(int16_t *)wire_value_field(copy, "error_code").at;
+    enum kafka_error code = *(enum kafka_error *)wire_value_field(copy, "error_code").at;
     const char *message =
         wire_str_dup(arena, wire_value_name(wire_value_field(copy, "error_message")));
     if (code != KAFKA_NONE) {

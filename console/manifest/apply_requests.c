@@ -127,7 +127,7 @@ static void record_topic(struct admin_request *r, struct wire_str name,
     }
 
 /* `operations` is negative if the broker does not report them. */
-static struct resource_result check_right(int32_t operations, int32_t needed, int16_t code,
+static struct resource_result check_right(int32_t operations, int32_t needed, enum kafka_error code,
                                           const char *message)
 {
     bool is_denied = operations >= 0 && (operations & needed) == 0;

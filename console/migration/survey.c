@@ -161,11 +161,11 @@ static bool is_canonical_address(const char *name)
 /* Reads a listing of the whole cluster, which is empty on failure. The failure is reported, unless
  * it is the error `disabled`, with which a cluster says that it lacks the feature. */
 static void read_listing(const struct survey *s, const char *subject, int16_t api_key,
-                         const void *body, int16_t disabled, void *response)
+                         const void *body, enum kafka_error disabled, void *response)
 {
     const struct wire_message *type = wire_api_of(api_key)->response;
     struct survey_request r = {"cluster", subject, -1, api_key, .body = body};
-    const int16_t *code =
+    const enum kafka_error *code =
         wire_value_field(wire_value_view(type, wire_message_max(type), response), "error_code").at;
     if (!survey_call(s, &r, response) || (*code != KAFKA_NONE && *code == disabled) ||
         !survey_succeeded(s, &r, *code)) {

@@ -30,7 +30,8 @@ struct survey_request {
  * unchecked and returns false. */
 bool survey_call(const struct survey *s, const struct survey_request *request, void *response);
 /* Returns true if a Kafka error code is NONE, and otherwise reports the object as unchecked. */
-bool survey_succeeded(const struct survey *s, const struct survey_request *request, int16_t error);
+bool survey_succeeded(const struct survey *s, const struct survey_request *request,
+                      enum kafka_error error);
 /* Returns a name such as "topic orders" or "node 1", in s->arena. */
 const char *survey_name(const struct survey *s, const char *kind, struct wire_str name);
 const char *survey_node_name(const struct survey *s, int32_t id);

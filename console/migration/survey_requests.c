@@ -59,7 +59,8 @@ bool survey_call(const struct survey *s, const struct survey_request *request, v
     return pending.succeeded;
 }
 
-bool survey_succeeded(const struct survey *s, const struct survey_request *request, int16_t error)
+bool survey_succeeded(const struct survey *s, const struct survey_request *request,
+                      enum kafka_error error)
 {
     if (error != KAFKA_NONE) {
         bool denied = error == KAFKA_CLUSTER_AUTHORIZATION_FAILED ||

@@ -119,7 +119,8 @@ static void on_metadata(void *ctx, const struct client_result *result)
 
 /* Returns the partition that an entry of a response belongs to, or NULL if the entry is an error or
  * was not requested. */
-static struct scan_partition *accept_entry(struct scan_request *request, int32_t id, int16_t code)
+static struct scan_partition *accept_entry(struct scan_request *request, int32_t id,
+                                           enum kafka_error code)
 {
     struct scan_partition *p = scanner_partition(request->scanner, id);
     if (p == NULL || p->request != request || !p->awaits_response) {
@@ -138,7 +139,7 @@ static struct scan_partition *accept_entry(struct scan_request *request, int32_t
 
 /* Fails the partitions for which no entry arrived. */
 static void end_response(struct scan_request *request, const struct client_result *result,
-                         int16_t code)
+                         enum kafka_error code)
 {
     struct scanner *s = request->scanner;
     const char *why = result->error != ERR_NONE ? result->error_message

@@ -37,7 +37,8 @@ bool healing_read_metrics(const struct controller *controller, struct healing_me
 /* The handlers of the two APIs, as in struct controller_api. */
 void describe_self_healing_handle(struct controller *controller, struct api_call *call,
                                   struct record_list *records);
-void describe_self_healing_reject(struct api_call *call, int16_t error, const char *message);
+void describe_self_healing_reject(struct api_call *call, enum kafka_error error,
+                                  const char *message);
 void alter_self_healing_handle(struct controller *controller, struct api_call *call,
                                struct record_list *records);
-void alter_self_healing_reject(struct api_call *call, int16_t error, const char *message);
+void alter_self_healing_reject(struct api_call *call, enum kafka_error error, const char *message);

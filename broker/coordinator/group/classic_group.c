@@ -27,7 +27,7 @@ static struct group_summary summarize(const struct group *base)
 }
 
 /* Source: Kafka's ClassicGroup.validateOffsetCommit. */
-static int16_t check_commit(struct group *base, const struct committer *committer)
+static enum kafka_error check_commit(struct group *base, const struct committer *committer)
 {
     struct classic_group *group = base->membership;
     if (committer->generation < 0 && group->state == GROUP_EMPTY) {
@@ -39,8 +39,8 @@ static int16_t check_commit(struct group *base, const struct committer *committe
         return committer->transactional ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
     }
     struct member *member = NULL;
-    int16_t error = group_check_member(group, committer->member_id, committer->instance_id,
-                                       committer->generation, &member);
+    enum kafka_error error = group_check_member(group, committer->member_id, committer->instance_id,
+                                                committer->generation, &member);
     if (error != KAFKA_NONE || committer->transactional) {
         return error;
     }
@@ -105,7 +105,7 @@ static void on_loaded(struct group *base)
     }
 }
 
-static void free_membership(struct group *base, int16_t error)
+static void free_membership(struct group *base, enum kafka_error error)
 {
     struct classic_group *group = base->membership;
     group->state = GROUP_DEAD;
@@ -160,7 +160,7 @@ static void describe_members(const struct group *base, struct coordinator_call *
 }
 
 /* Only the subscriptions of consumers say which offsets are in use. */
-static int16_t check_offset_delete(const struct group *base)
+static enum kafka_error check_offset_delete(const struct group *base)
 {
     struct group_summary summary = summarize(base);
     return summary.empty || strcmp(summary.protocol_type, "consumer") == 0 ? KAFKA_NONE

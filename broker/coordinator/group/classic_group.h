@@ -104,6 +104,6 @@ struct group_write {
     struct coordinator_wait wait;
     struct group_shard *shard;
     char *group_id; /* A copy of the group ID, because the group may be deleted during the write. */
-    void (*done)(struct group_write *write, int16_t error);
+    void (*done)(struct group_write *write, enum kafka_error error);
     void *extra;
 };

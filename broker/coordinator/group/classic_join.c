@@ -59,7 +59,8 @@ void group_set_state(struct classic_group *group, enum group_state state)
     classic_group_recharge(group);
 }
 
-void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id)
+void group_fill_join_error(struct coordinator_call *call, enum kafka_error error,
+                           const char *member_id)
 {
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
@@ -68,7 +69,7 @@ void group_fill_join_error(struct coordinator_call *call, int16_t error, const c
     response->member_id = coordinator_call_str(call, member_id);
 }
 
-static void reject_join(struct coordinator_call *call, int16_t error)
+static void reject_join(struct coordinator_call *call, enum kafka_error error)
 {
     const struct join_group_request *request = call->request;
     group_fill_join_error(call, error, wire_str_dup(call->arena, request->member_id));
@@ -111,7 +112,7 @@ static void fill_join(const struct member *member, struct coordinator_call *call
     }
 }
 
-void group_respond_join(struct member *member, int16_t error)
+void group_respond_join(struct member *member, enum kafka_error error)
 {
     struct coordinator_call *call = member->join;
     if (call == NULL) {
@@ -220,7 +221,7 @@ static void remove_absent_members(struct classic_group *group)
     }
 }
 
-static void on_metadata_stored(struct group_write *write, int16_t error)
+static void on_metadata_stored(struct group_write *write, enum kafka_error error)
 {
     if (error != KAFKA_NONE) {
         env_warn(write->shard->service->env,
@@ -391,7 +392,7 @@ static void add_member(struct classic_group *group, struct coordinator_call *cal
  * ID to __consumer_offsets has finished. With an earlier response, a coordinator failover could
  * lose the ID and fence the member. If the member has since joined a rebalance, that rebalance
  * sends the response instead. */
-static void on_static_stored(struct group_write *write, int16_t error)
+static void on_static_stored(struct group_write *write, enum kafka_error error)
 {
     struct classic_group *group = classic_group_find(write->shard, wire_str(write->group_id));
     struct member *member = group != NULL ? member_find(group, wire_str(write->extra)) : NULL;
@@ -474,8 +475,8 @@ static void join_known(struct classic_group *group, struct coordinator_call *cal
         return;
     }
     struct member *member = NULL;
-    int16_t error = group_check_member(group, request->member_id, request->group_instance_id,
-                                       group->generation, &member);
+    enum kafka_error error = group_check_member(
+        group, request->member_id, request->group_instance_id, group->generation, &member);
     if (error != KAFKA_NONE) {
         reject_join(call, error);
         return;
@@ -494,7 +495,7 @@ static void join_known(struct classic_group *group, struct coordinator_call *cal
     join_and_wait(member, call, is_leader ? "the leader rejoined" : "a member rejoined");
 }
 
-static int16_t check_join(struct groups *service, const struct join_group_request *request)
+static enum kafka_error check_join(struct groups *service, const struct join_group_request *request)
 {
     if (request->group_id.size <= 0) {
         return KAFKA_INVALID_GROUP_ID;
@@ -511,7 +512,8 @@ static int16_t check_join(struct groups *service, const struct join_group_reques
 }
 
 /* No rebalance could complete with metadata that the group's record cannot hold. */
-static int16_t check_metadata_size(struct group_shard *shard, const struct coordinator_call *call)
+static enum kafka_error check_metadata_size(struct group_shard *shard,
+                                            const struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     int64_t limit = (int64_t)coordinator_max_batch_bytes(&shard->base);
@@ -562,8 +564,8 @@ static bool is_full(struct classic_group *group, const struct coordinator_call *
 }
 
 /* Returns an error that the client retries if it has no memory left. `group` may be NULL. */
-static int16_t admit_member(struct group_shard *shard, struct classic_group *group,
-                            const struct coordinator_call *call)
+static enum kafka_error admit_member(struct group_shard *shard, struct classic_group *group,
+                                     const struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     struct member *member = NULL;
@@ -585,12 +587,12 @@ static int16_t admit_member(struct group_shard *shard, struct classic_group *gro
 }
 
 /* Creates a classic group in place of an empty group of another type, or of none. */
-static int16_t create_group(struct group_shard *shard, const struct coordinator_call *call,
-                            struct classic_group **group)
+static enum kafka_error create_group(struct group_shard *shard, const struct coordinator_call *call,
+                                     struct classic_group **group)
 {
     const struct join_group_request *request = call->request;
     struct group *pinned = group_pin(group_find(shard, request->group_id));
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (pinned != NULL && pinned->type != &simple_group_type) {
         bool yields = pinned->type->yields_to_classic && pinned->type->summarize(pinned).empty;
         struct coordinator_batch batch = coordinator_batch_of(&shard->base);
@@ -611,7 +613,7 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
 /* Rejects a JoinGroup request from a new member. A member ID already issued to the client
  * is revoked, so that no rebalance waits for it. */
 static void reject_new_member(struct classic_group *group, struct coordinator_call *call,
-                              int16_t error)
+                              enum kafka_error error)
 {
     const struct join_group_request *request = call->request;
     struct pending_member *pending = group != NULL ? pending_find(group, request->member_id) : NULL;
@@ -627,7 +629,7 @@ static void reject_new_member(struct classic_group *group, struct coordinator_ca
 void group_join(struct groups *service, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
-    int16_t error = check_join(service, request);
+    enum kafka_error error = check_join(service, request);
     struct group_shard *shard =
         error == KAFKA_NONE ? groups_find_shard(service, request->group_id, &error) : NULL;
     if (shard == NULL || (error = check_metadata_size(shard, call)) != KAFKA_NONE) {

@@ -9,8 +9,9 @@ void group_join(struct groups *service, struct coordinator_call *call);
 /* Starts a rebalance and logs `reason`. If one is in progress, tries to complete its join phase. */
 void group_rebalance(struct classic_group *group, const char *reason);
 void group_try_complete_join(struct classic_group *group);
-void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id);
+void group_fill_join_error(struct coordinator_call *call, enum kafka_error error,
+                           const char *member_id);
 
-void group_respond_join(struct member *member, int16_t error);
+void group_respond_join(struct member *member, enum kafka_error error);
 
 void group_set_state(struct classic_group *group, enum group_state state);

@@ -39,8 +39,8 @@ static void finish_leave(struct classic_group *group, bool any_left)
     classic_group_free_if_unused(group);
 }
 
-static int16_t leave_one(struct classic_group *group, struct wire_str member_id,
-                         struct wire_str instance_id)
+static enum kafka_error leave_one(struct classic_group *group, struct wire_str member_id,
+                                  struct wire_str instance_id)
 {
     if (group == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
@@ -68,7 +68,7 @@ void group_leave(struct groups *service, struct coordinator_call *call)
 {
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {
         response->error_code = error;

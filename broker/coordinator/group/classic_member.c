@@ -394,8 +394,9 @@ const char *group_choose_protocol(const struct classic_group *group)
     return best->name;
 }
 
-int16_t group_check_member(struct classic_group *group, struct wire_str member_id,
-                           struct wire_str instance_id, int32_t generation, struct member **out)
+enum kafka_error group_check_member(struct classic_group *group, struct wire_str member_id,
+                                    struct wire_str instance_id, int32_t generation,
+                                    struct member **out)
 {
     struct member *member = instance_id.size >= 0 ? member_find_instance(group, instance_id)
                                                   : member_find(group, member_id);

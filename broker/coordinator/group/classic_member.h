@@ -39,5 +39,6 @@ bool group_supports_protocols(const struct classic_group *group,
 const char *group_choose_protocol(const struct classic_group *group);
 /* Sets *out to the member and returns KAFKA_NONE, or returns UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
  * or ILLEGAL_GENERATION. */
-int16_t group_check_member(struct classic_group *group, struct wire_str member_id,
-                           struct wire_str instance_id, int32_t generation, struct member **out);
+enum kafka_error group_check_member(struct classic_group *group, struct wire_str member_id,
+                                    struct wire_str instance_id, int32_t generation,
+                                    struct member **out);

@@ -51,7 +51,7 @@ static void add_group_record(const struct classic_group *group, struct coordinat
     mem_free(value.members.items);
 }
 
-static void on_stored(struct coordinator_wait *wait, int16_t error)
+static void on_stored(struct coordinator_wait *wait, enum kafka_error error)
 {
     struct group_write *write = CONTAINER_OF(wait, struct group_write, wait);
     write->done(write, error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error);
@@ -70,7 +70,7 @@ void group_store_state(struct classic_group *group, void (*done)(struct group_wr
     batch.already_applied = true;
     batch.account = group->base->membership_charge.owned.account;
     add_group_record(group, &batch);
-    int16_t error = coordinator_append(&batch);
+    enum kafka_error error = coordinator_append(&batch);
     if (error != KAFKA_NONE) {
         on_stored(&write->wait, error);
     } else {

@@ -15,20 +15,20 @@
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 
-void group_fill_sync_error(struct coordinator_call *call, int16_t error)
+void group_fill_sync_error(struct coordinator_call *call, enum kafka_error error)
 {
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->error_code = error;
 }
 
-static void reject_sync(struct coordinator_call *call, int16_t error)
+static void reject_sync(struct coordinator_call *call, enum kafka_error error)
 {
     group_fill_sync_error(call, error);
     coordinator_call_done(call);
 }
 
-void group_respond_sync(struct member *member, int16_t error)
+void group_respond_sync(struct member *member, enum kafka_error error)
 {
     struct classic_group *group = member->group;
     struct coordinator_call *call = member->sync;
@@ -53,7 +53,7 @@ void group_respond_sync(struct member *member, int16_t error)
     classic_group_complete_call(group, call);
 }
 
-static void fail_assignment(struct classic_group *group, int16_t error)
+static void fail_assignment(struct classic_group *group, enum kafka_error error)
 {
     LIST_FOREACH(node, &group->members) {
         group_respond_sync(CONTAINER_OF(node, struct member, node), error);
@@ -61,7 +61,7 @@ static void fail_assignment(struct classic_group *group, int16_t error)
     group_rebalance(group, "the assignment could not be stored");
 }
 
-static void on_assignment_stored(struct group_write *write, int16_t error)
+static void on_assignment_stored(struct group_write *write, enum kafka_error error)
 {
     struct group_shard *shard = write->shard;
     const int32_t *generation = write->extra;
@@ -119,8 +119,8 @@ static bool admit_assignment(struct classic_group *group, const struct coordinat
                        ADMIT_GROWTH);
 }
 
-static int16_t check_sync(struct classic_group *group, const struct sync_group_request *request,
-                          struct member **member)
+static enum kafka_error check_sync(struct classic_group *group,
+                                   const struct sync_group_request *request, struct member **member)
 {
     RETURN_IF_ERROR(group_check_member(group, request->member_id, request->group_instance_id,
                                        request->generation_id, member));
@@ -146,7 +146,7 @@ void group_sync(struct groups *service, struct coordinator_call *call)
         reject_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {
         /* While loading, Kafka returns REBALANCE_IN_PROGRESS so that the member rejoins. */
@@ -196,7 +196,7 @@ void group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
     if (shard == NULL) {
         /* A loading coordinator cannot check the member yet, so the heartbeat succeeds. */

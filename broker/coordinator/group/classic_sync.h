@@ -11,6 +11,6 @@ struct member;
 void group_sync(struct groups *service, struct coordinator_call *call);
 void group_heartbeat(struct groups *service, struct coordinator_call *call);
 
-void group_fill_sync_error(struct coordinator_call *call, int16_t error);
+void group_fill_sync_error(struct coordinator_call *call, enum kafka_error error);
 
-void group_respond_sync(struct member *member, int16_t error);
+void group_respond_sync(struct member *member, enum kafka_error error);

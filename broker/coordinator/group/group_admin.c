@@ -204,7 +204,7 @@ void group_describe(struct groups *service, struct coordinator_call *call)
 
 /* A result that depends on the commit of a shard's records. */
 struct held_result {
-    int16_t *error;
+    enum kafka_error *error;
     struct coordinator_shard *shard;
     struct held_result *same_shard;
     struct held_result *next_shard; /* Used only in the first result of each shard. */
@@ -228,7 +228,7 @@ struct group_deletion {
 };
 
 static void hold_result(struct coordinator_call *call, struct coordinator_shard *shard,
-                        int16_t *error)
+                        enum kafka_error *error)
 {
     struct group_deletion *deletion = call->state;
     struct held_result **first = &deletion->held;
@@ -241,7 +241,7 @@ static void hold_result(struct coordinator_call *call, struct coordinator_shard 
     *first = result;
 }
 
-static void fail_results(void *first, int16_t error)
+static void fail_results(void *first, enum kafka_error error)
 {
     for (const struct held_result *result = first; result != NULL; result = result->same_shard) {
         *result->error = error;
@@ -262,13 +262,13 @@ static void await_results(struct coordinator_call *call)
 }
 
 /* Each part of a large group is audited, because the coordinator may fail before the last one. */
-static int16_t remove_and_audit(struct coordinator_call *call, struct group *group,
-                                struct wire_str id, bool *finished)
+static enum kafka_error remove_and_audit(struct coordinator_call *call, struct group *group,
+                                         struct wire_str id, bool *finished)
 {
     struct group_deletion *deletion = call->state;
     struct coordinator_shard *shard = &group->shard->base;
     int64_t start_offset = coordinator_end_offset(shard);
-    int16_t error = group_removal_step(group, call, finished);
+    enum kafka_error error = group_removal_step(group, call, finished);
     if (coordinator_end_offset(shard) == start_offset) {
         return error;
     }

@@ -68,7 +68,7 @@ static void *first_group(struct coordinator_shard *base)
     return group_shard_of(base)->groups;
 }
 
-static void free_group(void *item, int16_t error)
+static void free_group(void *item, enum kafka_error error)
 {
     enum { OFFSETS_PER_CALL = 256 };
     struct group *group = item;

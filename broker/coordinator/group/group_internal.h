@@ -144,7 +144,7 @@ struct committer {
 struct group_wait {
     struct coordinator_call *call;
     void (*resume)(struct coordinator_call *call); /* Runs in a later callback. */
-    int16_t error;
+    enum kafka_error error;
     const void *result; /* The type's own, or NULL. Valid until `resume` returns. */
     struct list node;
 };
@@ -169,7 +169,7 @@ struct group_type {
     const char *const *states; /* The states that `summarize` can return, followed by NULL. */
     bool yields_to_classic;    /* JoinGroup replaces an empty group, and keeps its offsets. */
     struct group_summary (*summarize)(const struct group *group);
-    int16_t (*check_commit)(struct group *group, const struct committer *committer);
+    enum kafka_error (*check_commit)(struct group *group, const struct committer *committer);
     /* Adds the tombstones that delete an empty group's membership when they are replayed. */
     void (*add_tombstones)(const struct group *group, struct coordinator_batch *batch);
 
@@ -181,11 +181,13 @@ struct group_type {
     /* Adds the members and the protocol to a DescribeGroups response. */
     void (*describe_members)(const struct group *group, struct coordinator_call *call,
                              struct describe_groups_response_group *out);
-    int16_t (*check_offset_delete)(const struct group *group);
+    enum kafka_error (*check_offset_delete)(const struct group *group);
     /* Runs for each partition after check_commit. An error fails the whole request. */
-    int16_t (*check_commit_partition)(struct group *group, const struct committer *committer,
-                                      const struct uuid *topic_id, int32_t partition);
-    int16_t (*check_fetch)(struct group *group, struct wire_str member_id, int32_t member_epoch);
+    enum kafka_error (*check_commit_partition)(struct group *group,
+                                               const struct committer *committer,
+                                               const struct uuid *topic_id, int32_t partition);
+    enum kafka_error (*check_fetch)(struct group *group, struct wire_str member_id,
+                                    int32_t member_epoch);
     /* Adds the subscribed topics, whose offsets neither expire nor can be deleted. Returns false if
      * they are unknown; every topic then counts as subscribed. */
     bool (*list_subscriptions)(const struct group *group, struct string_set *topics);
@@ -198,7 +200,7 @@ struct group_type {
     /* Starts the group's timers once its shard is loaded. */
     void (*loaded)(struct group *group);
     /* Frees the membership, and fails the requests that it has delayed with `error`. */
-    void (*free)(struct group *group, int16_t error);
+    void (*free)(struct group *group, enum kafka_error error);
 };
 
 /* The type of a group that only stores offsets. Clients see it as an empty classic group. */
@@ -224,11 +226,11 @@ static inline bool mark_visited(uint64_t *visited_by, uint64_t serial)
  * Otherwise returns NULL and sets *error to INVALID_GROUP_ID or as coordinator_shard_for does. A
  * group that is partly deleted gives COORDINATOR_LOAD_IN_PROGRESS, which clients retry. */
 struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
-                                      int16_t *error);
+                                      enum kafka_error *error);
 /* Like groups_find_shard, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
  * to commit and fetch offsets and to describe and delete a group. */
 struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
-                                             int16_t *error);
+                                             enum kafka_error *error);
 /* Returns the topic from the metadata image, or NULL. */
 const struct image_topic *groups_find_topic(const struct groups *service, struct wire_str name);
 /* Returns the group with the given ID, or NULL if it does not exist or `shard` is NULL. */
@@ -247,7 +249,7 @@ void group_drop_membership(struct group *group);
  * group that is freed and created again. Unpin it within the same turn. `group` may be NULL. */
 struct group *group_pin(struct group *group);
 void group_unpin(struct group *group);
-void group_free(struct group *group, int16_t error);
+void group_free(struct group *group, enum kafka_error error);
 /* Adds the tombstone of a classic or simple group. */
 void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch);
 
@@ -266,11 +268,11 @@ void offset_record_add(struct coordinator_batch *batch, const struct offset_comm
 /* Deletes an empty group and its offsets, and frees it on success. The tombstones may span several
  * batches, so the deletion is not atomic. If the group has many offsets and the turn is over, it
  * clears *finished and must be called again. Returns the error of coordinator_append. */
-int16_t group_remove(struct group *group, bool *finished);
+enum kafka_error group_remove(struct group *group, bool *finished);
 /* Like group_remove, but hides an unfinished group from other requests. The call must then find it
  * with group_removal_find in its next turn, or detach from it when it is cancelled. */
-int16_t group_removal_step(struct group *group, const struct coordinator_call *call,
-                           bool *finished);
+enum kafka_error group_removal_step(struct group *group, const struct coordinator_call *call,
+                                    bool *finished);
 /* Returns the group that the call is removing, or NULL if the removal has been interrupted. */
 struct group *group_removal_find(struct groups *service, const struct coordinator_call *call,
                                  struct wire_str id);

@@ -28,7 +28,7 @@ void group_removal_end(struct group *group)
     }
 }
 
-static void handle_failure(struct group *group, int16_t error)
+static void handle_failure(struct group *group, enum kafka_error error)
 {
     if (error == KAFKA_MESSAGE_TOO_LARGE) {
         group_removal_end(group); /* Retrying would hide the group forever. */
@@ -48,7 +48,7 @@ static bool continue_removal(struct coordinator_timer *timer)
     const char *requester = arena_strdup(&arena, removal->requester);
     const char *id = arena_strdup(&arena, group->id);
     bool finished;
-    int16_t error = group_remove(group, &finished);
+    enum kafka_error error = group_remove(group, &finished);
     if (error != KAFKA_NONE) {
         handle_failure(group, error);
     } else if (!finished) {
@@ -61,9 +61,10 @@ static bool continue_removal(struct coordinator_timer *timer)
     return true;
 }
 
-int16_t group_removal_step(struct group *group, const struct coordinator_call *call, bool *finished)
+enum kafka_error group_removal_step(struct group *group, const struct coordinator_call *call,
+                                    bool *finished)
 {
-    int16_t error = group_remove(group, finished);
+    enum kafka_error error = group_remove(group, finished);
     if (error != KAFKA_NONE) {
         handle_failure(group, error);
     } else if (!*finished && group->removal == NULL) {
@@ -81,7 +82,7 @@ int16_t group_removal_step(struct group *group, const struct coordinator_call *c
 struct group *group_removal_find(struct groups *service, const struct coordinator_call *call,
                                  struct wire_str id)
 {
-    int16_t error;
+    enum kafka_error error;
     struct coordinator_shard *shard = coordinator_shard_for(&service->coordinator, id, &error);
     struct group *group = shard != NULL ? group_find(group_shard_of(shard), id) : NULL;
     return group != NULL && group->removal != NULL && group->removal->call == call ? group : NULL;

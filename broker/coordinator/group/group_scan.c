@@ -4,7 +4,7 @@
 
 static struct group_shard *active_shard(struct groups *groups, int32_t partition)
 {
-    int16_t error;
+    enum kafka_error error;
     struct coordinator_shard *base = coordinator_shard_at(&groups->coordinator, partition, &error);
     return base != NULL ? group_shard_of(base) : NULL;
 }

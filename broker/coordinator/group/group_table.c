@@ -6,7 +6,8 @@ static struct group_summary summarize_simple(const struct group *group UNUSED)
     return (struct group_summary){.state = "Empty", .protocol_type = "", .empty = true};
 }
 
-static int16_t check_simple_commit(struct group *group UNUSED, const struct committer *committer)
+static enum kafka_error check_simple_commit(struct group *group UNUSED,
+                                            const struct committer *committer)
 {
     return committer->generation < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
@@ -24,7 +25,7 @@ const struct group_type simple_group_type = {.name = "classic",
                                              .add_tombstones = group_add_metadata_tombstone};
 
 struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
-                                      int16_t *error)
+                                      enum kafka_error *error)
 {
     *error = KAFKA_INVALID_GROUP_ID;
     struct coordinator_shard *base =
@@ -43,7 +44,7 @@ struct group_shard *groups_find_shard(struct groups *service, struct wire_str gr
 }
 
 struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
-                                             int16_t *error)
+                                             enum kafka_error *error)
 {
     return groups_find_shard(service, group_id.size > 0 ? group_id : WIRE_STR_NULL, error);
 }
@@ -150,7 +151,7 @@ void group_unpin(struct group *group)
     }
 }
 
-void group_free(struct group *group, int16_t error)
+void group_free(struct group *group, enum kafka_error error)
 {
     if (group->type->free != NULL) {
         group->type->free(group, error);

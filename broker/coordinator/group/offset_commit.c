@@ -64,7 +64,7 @@ struct commit {
     int64_t retention_ms;
     struct group *group;
     struct coordinator_batch batch;
-    int16_t error; /* The error of the request as a whole. */
+    enum kafka_error error; /* The error of the request as a whole. */
     struct memory_account *account;
     int64_t admitted_bytes;
     const struct image_topic *admitted_topic; /* The topic of the last new offset. */
@@ -134,8 +134,9 @@ static void save_held_offset(struct commit *commit, const struct image_topic *to
 }
 
 /* Adds one partition's offset to the batch, and returns the partition's own error. */
-static int16_t add_offset(struct commit *commit, const struct image_topic *topic, int32_t partition,
-                          int64_t offset, int32_t leader_epoch, struct wire_str metadata)
+static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
+                                   int32_t partition, int64_t offset, int32_t leader_epoch,
+                                   struct wire_str metadata)
 {
     if (commit->batch.shard == NULL) {
         return commit->error;
@@ -183,9 +184,9 @@ static int16_t add_offset(struct commit *commit, const struct image_topic *topic
 }
 
 static void finish_commit(struct commit *commit, struct coordinator_call *call,
-                          void (*fail)(struct coordinator_call *call, int16_t error))
+                          void (*fail)(struct coordinator_call *call, enum kafka_error error))
 {
-    int16_t error = commit->error;
+    enum kafka_error error = commit->error;
     if (error == KAFKA_NONE && commit->group != NULL) {
         coordinator_charge_adopt(&commit->group->charge, commit->batch.shard, commit->account);
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
@@ -232,12 +233,12 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
 #define FAIL_OFFSETS(response, error)                                                              \
     for (int32_t i = 0; i < (response)->topics.count; i++) {                                       \
         for (int32_t j = 0; j < (response)->topics.items[i].partitions.count; j++) {               \
-            int16_t *code = &(response)->topics.items[i].partitions.items[j].error_code;           \
+            enum kafka_error *code = &(response)->topics.items[i].partitions.items[j].error_code;  \
             *code = *code == KAFKA_NONE ? (error) : *code;                                         \
         }                                                                                          \
     }
 
-static void fail_commit(struct coordinator_call *call, int16_t error)
+static void fail_commit(struct coordinator_call *call, enum kafka_error error)
 {
     struct offset_commit_response *response = call->response;
     FAIL_OFFSETS(response, error)
@@ -261,7 +262,7 @@ void group_offset_commit(struct groups *service, struct coordinator_call *call)
     finish_commit(&commit, call, fail_commit);
 }
 
-static void fail_txn_commit(struct coordinator_call *call, int16_t error)
+static void fail_txn_commit(struct coordinator_call *call, enum kafka_error error)
 {
     struct txn_offset_commit_response *response = call->response;
     FAIL_OFFSETS(response, error)
@@ -292,7 +293,7 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
     finish_commit(&commit, call, fail_txn_commit);
 }
 
-static void fail_restore(struct coordinator_call *call, int16_t error)
+static void fail_restore(struct coordinator_call *call, enum kafka_error error)
 {
     ((struct restore_offsets_response *)call->response)->error_code = error;
 }
@@ -328,7 +329,8 @@ void group_restore_offsets(struct groups *service, struct coordinator_call *call
                 old == NULL || (old->has_value && old->value.offset != in->offset);
             continue;
         }
-        int16_t error = add_offset(&commit, topic, in->partition, in->offset, -1, in->metadata);
+        enum kafka_error error =
+            add_offset(&commit, topic, in->partition, in->offset, -1, in->metadata);
         if (error != KAFKA_NONE) {
             commit.error = error;
         }

@@ -12,8 +12,8 @@ enum { OFFSETS_PER_CHECK = 512 };
 enum { OFFSETS_PER_SLICE = 2000 };
 
 /* Adds an offset's tombstone, and appends the batch if it is full. */
-static int16_t add_tombstone(struct coordinator_batch *batch, const struct group *group,
-                             struct wire_str topic, int32_t partition)
+static enum kafka_error add_tombstone(struct coordinator_batch *batch, const struct group *group,
+                                      struct wire_str topic, int32_t partition)
 {
     struct offset_commit_key key = {wire_str(group->id), topic, partition};
     offset_record_add(batch, &key, NULL);
@@ -36,7 +36,7 @@ struct deletion {
     struct offset_filter filter;
     struct offset_position *position;
     struct coordinator_batch batch;
-    int16_t error;
+    enum kafka_error error;
     int32_t examined;
 };
 
@@ -81,8 +81,8 @@ static void delete_in_topic(struct deletion *d, const struct topic_offsets *topi
 
 /* Continues at `position` if it is set, and leaves it set if the turn ends first. The loops run
  * backwards, because each append removes entries from the arrays. */
-static int16_t delete_offsets(struct group *group, struct offset_filter filter,
-                              struct offset_position *position)
+static enum kafka_error delete_offsets(struct group *group, struct offset_filter filter,
+                                       struct offset_position *position)
 {
     struct deletion d = {.group = group,
                          .filter = filter,
@@ -101,7 +101,7 @@ static int16_t delete_offsets(struct group *group, struct offset_filter filter,
     return d.error != KAFKA_NONE ? d.error : coordinator_append(&d.batch);
 }
 
-static int16_t warn_if_failed(const struct group *group, int16_t error)
+static enum kafka_error warn_if_failed(const struct group *group, enum kafka_error error)
 {
     if (error != KAFKA_NONE) {
         env_warn(group->shard->service->env,
@@ -111,10 +111,10 @@ static int16_t warn_if_failed(const struct group *group, int16_t error)
     return error;
 }
 
-int16_t group_remove(struct group *group, bool *finished)
+enum kafka_error group_remove(struct group *group, bool *finished)
 {
     struct offset_position position = {0};
-    int16_t error = delete_offsets(group, (struct offset_filter){0}, &position);
+    enum kafka_error error = delete_offsets(group, (struct offset_filter){0}, &position);
     bytes_free(&position.topic);
     *finished = error != KAFKA_NONE || !position.is_set;
     if (error == KAFKA_NONE && *finished) {
@@ -144,7 +144,7 @@ struct offset_deletion {
     const char *subject;
     uint64_t serial;
     int32_t examined;
-    int16_t error;
+    enum kafka_error error;
 };
 
 /* Returns false if the slice ends within the topic. */
@@ -186,7 +186,7 @@ static bool delete_partitions(struct offset_deletion *d,
     return true;
 }
 
-static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard)
+static enum kafka_error delete_slice(struct offset_deletion *d, struct group_shard *shard)
 {
     const struct offset_delete_request *request = d->call->request;
     struct offset_delete_response *response = d->call->response;
@@ -194,7 +194,7 @@ static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard
     bool subscriptions_known = true;
     if (d->group != NULL) {
         const struct group_type *type = d->group->type;
-        int16_t refusal =
+        enum kafka_error refusal =
             type->check_offset_delete != NULL ? type->check_offset_delete(d->group) : KAFKA_NONE;
         RETURN_IF_ERROR(refusal);
         subscriptions_known = list_subscriptions(d->group, &subscribed);
@@ -218,7 +218,7 @@ static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard
         }
     }
     string_set_free(&subscribed);
-    int16_t error = d->error != KAFKA_NONE ? d->error : coordinator_append(&d->batch);
+    enum kafka_error error = d->error != KAFKA_NONE ? d->error : coordinator_append(&d->batch);
     coordinator_audit(&shard->base, &d->audit, start_offset, error);
     return d->group != NULL ? warn_if_failed(d->group, error) : error;
 }

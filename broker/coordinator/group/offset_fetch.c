@@ -15,7 +15,7 @@ struct requested_topic {
     struct uuid topic_id;
     const int32_t *partitions;
     int32_t count;
-    int16_t error;
+    enum kafka_error error;
 };
 
 typedef struct offset_fetch_response_group_partition fetched_offset;
@@ -36,7 +36,7 @@ struct fetch {
     struct string_set sent_metadata; /* See is_first_metadata. */
     /* These are valid during one slice. Before version 2, each partition repeats `error`. */
     struct group *group;
-    int16_t error;
+    enum kafka_error error;
 };
 
 /* If the request repeats a partition, only the first result includes the metadata string, to keep

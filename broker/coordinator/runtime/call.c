@@ -9,8 +9,8 @@ struct call_wait {
     struct call_wait *next;
     void *part;
     /* Exactly one of these two functions receives a failure. */
-    void (*fail_part)(void *part, int16_t error);
-    void (*fail)(struct coordinator_call *call, int16_t error);
+    void (*fail_part)(void *part, enum kafka_error error);
+    void (*fail)(struct coordinator_call *call, enum kafka_error error);
 };
 
 void coordinator_call_delay(struct coordinator_call *call, struct coordinator_call **slot)
@@ -103,7 +103,7 @@ void coordinator_call_done_in_turn(struct coordinator_call *call, struct env *en
     }
 }
 
-static void on_wait_done(struct coordinator_wait *base, int16_t error)
+static void on_wait_done(struct coordinator_wait *base, enum kafka_error error)
 {
     struct call_wait *wait = CONTAINER_OF(base, struct call_wait, wait);
     if (error != KAFKA_NONE && wait->fail != NULL) {
@@ -128,7 +128,7 @@ static struct call_wait *add_wait(struct coordinator_call *call)
 }
 
 void coordinator_call_await_part(struct coordinator_call *call, struct coordinator_shard *shard,
-                                 void (*fail)(void *part, int16_t error), void *part)
+                                 void (*fail)(void *part, enum kafka_error error), void *part)
 {
     struct call_wait *wait = add_wait(call);
     wait->fail_part = fail;
@@ -136,19 +136,19 @@ void coordinator_call_await_part(struct coordinator_call *call, struct coordinat
     coordinator_await(shard, &wait->wait);
 }
 
-static void store_error(void *field, int16_t error)
+static void store_error(void *field, enum kafka_error error)
 {
-    *(int16_t *)field = error;
+    *(enum kafka_error *)field = error;
 }
 
 void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
-                            int16_t *error)
+                            enum kafka_error *error)
 {
     coordinator_call_await_part(call, shard, store_error, error);
 }
 
 void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,
-                         void (*fail)(struct coordinator_call *call, int16_t error))
+                         void (*fail)(struct coordinator_call *call, enum kafka_error error))
 {
     struct call_wait *wait = add_wait(call);
     wait->fail = fail;

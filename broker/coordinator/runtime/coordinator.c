@@ -9,7 +9,7 @@
 enum { TIMER_RETRY_MS = 500 };
 
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
-                                               int16_t *error)
+                                               enum kafka_error *error)
 {
     struct coordinator_shard *shard = HASH_GET(coordinator->shards, &partition, sizeof partition);
     *error = shard == NULL                   ? KAFKA_NOT_COORDINATOR
@@ -19,7 +19,7 @@ struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, 
 }
 
 struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
-                                                struct wire_str key, int16_t *error)
+                                                struct wire_str key, enum kafka_error *error)
 {
     if (coordinator->partition_count == 0) {
         *error = KAFKA_NOT_COORDINATOR;
@@ -146,7 +146,7 @@ static void free_unloaded_shards(struct turn *turn)
 }
 
 static void unload_shard(struct coordinator *coordinator, struct coordinator_shard *shard,
-                         int16_t error)
+                         enum kafka_error error)
 {
     ASSERT(shard->coordinator == coordinator && shard->state != SHARD_UNLOADING);
     HASH_DEL(coordinator->shards, shard);

@@ -59,7 +59,7 @@ struct coordinator_machine {
     /* Frees an item of an unloading shard, or a part of a large one, and fails the requests that it
      * has delayed with `error`. The runtime calls this in slices until no item is left. All waits
      * have failed by then, and no timer or turn of the shard runs any more. */
-    void (*free_item)(void *item, int16_t error);
+    void (*free_item)(void *item, enum kafka_error error);
     /* Frees the shard, after its items. */
     void (*destroy)(struct coordinator_shard *shard);
 };
@@ -96,7 +96,7 @@ struct coordinator_shard {
     struct shard_load *load;
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
     struct coordinator_shard *next_unloading;
-    int16_t unload_error;
+    enum kafka_error unload_error;
     UT_hash_handle hh;
 };
 
@@ -111,9 +111,9 @@ void coordinator_close(struct coordinator *coordinator);
 /* These return the active shard for a partition or key, and set *error to NONE. Otherwise they
  * return NULL with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
-                                               int16_t *error);
+                                               enum kafka_error *error);
 struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
-                                                struct wire_str key, int16_t *error);
+                                                struct wire_str key, enum kafka_error *error);
 
 /* An iteration over a shard's items that spans event-loop callbacks. It omits items that are added
  * after it begins, so that a recreated item is not visited twice. A zeroed struct is at its end. */
@@ -179,14 +179,14 @@ void coordinator_batch_discard(struct coordinator_batch *batch);
 /* Appends and replays the records, and leaves the batch empty. An empty batch succeeds. On an error
  * nothing has changed: COORDINATOR_NOT_AVAILABLE (too few replicas), NOT_COORDINATOR,
  * MESSAGE_TOO_LARGE, or INVALID_PRODUCER_EPOCH for a transactional batch. */
-int16_t coordinator_append(struct coordinator_batch *batch);
+enum kafka_error coordinator_append(struct coordinator_batch *batch);
 /* Replays a batch, such as a transaction marker, that was just appended to an active shard's log.
  */
 void coordinator_replay_appended(struct coordinator_shard *shard, const struct buf *batch);
 
 /* A wait for the commit of a shard's records. The caller owns it, zeroes it and sets `done`. */
 struct coordinator_wait {
-    void (*done)(struct coordinator_wait *wait, int16_t error);
+    void (*done)(struct coordinator_wait *wait, enum kafka_error error);
     struct coordinator_shard *shard; /* NULL unless the wait is pending. */
     struct list node;
     struct replica_append append;
@@ -253,10 +253,10 @@ struct coordinator_call {
     void *ctx;
     /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The
      * handler reports it for each partition, and changes nothing. */
-    int16_t rejection;
+    enum kafka_error rejection;
     /* For AddPartitionsToTxn, OffsetFetch and ConsumerGroupDescribe, returns and logs the error for
      * a topic that the client may not add or describe. NULL allows all topics. */
-    int16_t (*authorize_topic)(struct coordinator_call *call, struct wire_str topic);
+    enum kafka_error (*authorize_topic)(struct coordinator_call *call, struct wire_str topic);
     /* A handler that waits for something outside the runtime sets these two fields. */
     void (*cancel)(struct coordinator_call *call);
     void *state;
@@ -281,14 +281,14 @@ void coordinator_call_done_in_turn(struct coordinator_call *call, struct env *en
 /* Holds the response back until everything appended to the shard so far is committed, and stores a
  * failure in *error. A call can wait for several shards. */
 void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
-                            int16_t *error);
+                            enum kafka_error *error);
 /* Like coordinator_call_await, but passes a failure to `fail`, with a part of the response. */
 void coordinator_call_await_part(struct coordinator_call *call, struct coordinator_shard *shard,
-                                 void (*fail)(void *part, int16_t error), void *part);
+                                 void (*fail)(void *part, enum kafka_error error), void *part);
 /* Sends the filled-in response once everything appended to the shard so far is committed. If that
  * fails, `fail` first turns the response into an error response. */
 void coordinator_respond(struct coordinator_call *call, struct coordinator_shard *shard,
-                         void (*fail)(struct coordinator_call *call, int16_t error));
+                         void (*fail)(struct coordinator_call *call, enum kafka_error error));
 /* Stores in *slot a request whose response is filled in later. *slot is reset to NULL by
  * coordinator_call_done and coordinator_call_cancel. */
 void coordinator_call_delay(struct coordinator_call *call, struct coordinator_call **slot);

@@ -18,7 +18,7 @@ const char *coordinator_requester(const struct coordinator_call *call)
                : "this node";
 }
 
-static void on_committed(struct coordinator_wait *base, int16_t error)
+static void on_committed(struct coordinator_wait *base, enum kafka_error error)
 {
     struct audit_wait *wait = CONTAINER_OF(base, struct audit_wait, wait);
     audit_write(wait->env, &wait->batch, error == KAFKA_NONE);
@@ -32,7 +32,7 @@ int64_t coordinator_end_offset(const struct coordinator_shard *shard)
 }
 
 void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
-                       int64_t start_offset, int16_t error)
+                       int64_t start_offset, enum kafka_error error)
 {
     if (coordinator_end_offset(shard) == start_offset) {
         audit_discard(batch);

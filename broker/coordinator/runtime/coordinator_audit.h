@@ -16,4 +16,4 @@ int64_t coordinator_end_offset(const struct coordinator_shard *shard);
  * `error`. They are discarded if nothing was appended. Otherwise they are written after the commit,
  * even if the client disconnects, or as unconfirmed after a failure. Leaves `batch` empty. */
 void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
-                       int64_t start_offset, int16_t error);
+                       int64_t start_offset, enum kafka_error error);

@@ -64,7 +64,7 @@ void *coordinator_listing_next(struct coordinator *coordinator, struct coordinat
     listing->incomplete |= listing->scan.interrupted;
     while (listing->scan.current == NULL &&
            listing->next_partition < coordinator->partition_count) {
-        int16_t error;
+        enum kafka_error error;
         struct coordinator_shard *shard =
             coordinator_shard_at(coordinator, listing->next_partition++, &error);
         listing->incomplete |= error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;

@@ -75,7 +75,7 @@ void coordinator_batch_discard(struct coordinator_batch *batch)
 }
 
 /* Maps a replica's error to one that makes a client retry or find the new coordinator. */
-static int16_t coordinator_error(int16_t error)
+static enum kafka_error coordinator_error(enum kafka_error error)
 {
     switch (error) {
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
@@ -92,7 +92,7 @@ static int16_t coordinator_error(int16_t error)
     }
 }
 
-static void complete_wait(struct coordinator_wait *wait, int16_t error)
+static void complete_wait(struct coordinator_wait *wait, enum kafka_error error)
 {
     coordinator_wait_cancel(wait);
     wait->done(wait, error);
@@ -104,7 +104,7 @@ static void on_committed(struct replica_append *append)
                   coordinator_error(append->error));
 }
 
-static int16_t append_and_replay(struct coordinator_batch *batch)
+static enum kafka_error append_and_replay(struct coordinator_batch *batch)
 {
     struct coordinator_shard *shard = batch->shard;
     struct bytes *bytes = &batch->scratch.bytes;
@@ -131,9 +131,9 @@ static int16_t append_and_replay(struct coordinator_batch *batch)
     return coordinator_error(append.error);
 }
 
-int16_t coordinator_append(struct coordinator_batch *batch)
+enum kafka_error coordinator_append(struct coordinator_batch *batch)
 {
-    int16_t error = batch->builder.count > 0 ? append_and_replay(batch) : KAFKA_NONE;
+    enum kafka_error error = batch->builder.count > 0 ? append_and_replay(batch) : KAFKA_NONE;
     coordinator_batch_discard(batch);
     return error;
 }
@@ -171,7 +171,7 @@ void coordinator_wait_cancel(struct coordinator_wait *wait)
     }
 }
 
-void shard_fail_waits(struct coordinator_shard *shard, int16_t error)
+void shard_fail_waits(struct coordinator_shard *shard, enum kafka_error error)
 {
     while (!list_empty(&shard->waits)) {
         complete_wait(CONTAINER_OF(shard->waits.next, struct coordinator_wait, node), error);

@@ -123,7 +123,7 @@ static struct wire_value find_result(const struct state_entry *entry, const void
     return (struct wire_value){0};
 }
 
-static bool is_retriable(const struct state_entry *entry, int16_t error)
+static bool is_retriable(const struct state_entry *entry, enum kafka_error error)
 {
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         /* One of the two brokers has older metadata, and will catch up. */
@@ -139,7 +139,7 @@ static bool should_retry(struct rpc_entry *base, const void *response)
     struct wire_value result = find_result(entry_of(base), response);
     return result.at != NULL &&
            is_retriable(entry_of(base),
-                        *(const int16_t *)wire_value_field(result, "error_code").at);
+                        *(const enum kafka_error *)wire_value_field(result, "error_code").at);
 }
 
 static void report_timeout(struct pending_state_call *pending, const struct state_entry *entry,

@@ -64,7 +64,7 @@ struct share_state {
      *   UNKNOWN_TOPIC_OR_PARTITION: neither the coordinator nor this broker knows the partition;
      *   COORDINATOR_NOT_AVAILABLE: the call timed out, and a change may still take effect;
      *   any other error of the coordinator, such as CLUSTER_AUTHORIZATION_FAILED. */
-    int16_t error;
+    enum kafka_error error;
     const char *error_message; /* Out. NULL if error is NONE. */
 };
 

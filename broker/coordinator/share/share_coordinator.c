@@ -48,11 +48,11 @@ struct wire_str share_coordinator_parse_key(struct arena *arena, struct wire_str
     return share_coordinator_key(arena, wire_str(group_id), &topic_id, (int32_t)partition);
 }
 
-int16_t share_shard_append(struct coordinator_batch *batch)
+enum kafka_error share_shard_append(struct coordinator_batch *batch)
 {
     struct share_shard *shard = share_shard_of(batch->shard);
     struct env *env = shard->base.coordinator->env;
-    int16_t error = coordinator_append(batch);
+    enum kafka_error error = coordinator_append(batch);
     if (error != KAFKA_NONE &&
         logger_limit_is_first(&shard->service->warning, env_now_ms(env), WARNING_INTERVAL_MS)) {
         env_warn(env,
@@ -75,7 +75,7 @@ static void *first_state(struct coordinator_shard *base)
     return share_shard_of(base)->states;
 }
 
-static void free_state(void *state, int16_t error)
+static void free_state(void *state, enum kafka_error error)
 {
     (void)error; /* Requests wait only for commits. */
     stored_state_free(state);
@@ -154,7 +154,7 @@ struct share_coordinator_metrics share_coordinator_metrics(const struct share_co
 bool share_coordinator_scan(struct share_coordinator *service, int32_t *next_shard,
                             struct wire_str *group_id, const struct share_state **state)
 {
-    int16_t error;
+    enum kafka_error error;
     struct coordinator_shard *base =
         coordinator_shard_at(&service->runtime, *next_shard - 1, &error);
     const struct stored_state *found =

@@ -81,7 +81,7 @@ static inline struct wire_str stored_state_group_id(const struct stored_state *s
 }
 
 /* share_coordinator.c: like coordinator_append(), but logs a failure. */
-int16_t share_shard_append(struct coordinator_batch *batch);
+enum kafka_error share_shard_append(struct coordinator_batch *batch);
 
 /* sweep.c */
 void sweep_start_timers(struct coordinator_shard *base);

@@ -37,7 +37,7 @@ struct operation {
     struct share_state result;
 };
 
-static const char *message_of(int16_t error)
+static const char *message_of(enum kafka_error error)
 {
     switch (error) {
     case KAFKA_NOT_COORDINATOR:
@@ -59,14 +59,14 @@ static const char *message_of(int16_t error)
     }
 }
 
-static int16_t reject(struct operation *op, const char *message)
+static enum kafka_error reject(struct operation *op, const char *message)
 {
     op->result.error_message = message;
     return KAFKA_INVALID_REQUEST;
 }
 
 /* The order of the checks is that of Kafka 4.4.0. */
-static int16_t check(struct operation *op)
+static enum kafka_error check(struct operation *op)
 {
     int16_t api_key = op->call->api_key;
     bool is_write = api_key == WIRE_WRITE_SHARE_GROUP_STATE;
@@ -99,14 +99,14 @@ static int16_t check(struct operation *op)
                : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-static int16_t append(struct operation *op, struct coordinator_batch *batch)
+static enum kafka_error append(struct operation *op, struct coordinator_batch *batch)
 {
     op->shard->has_new_records = true;
-    int16_t error = share_shard_append(batch);
+    enum kafka_error error = share_shard_append(batch);
     return error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error;
 }
 
-static int16_t initialize_state(struct operation *op)
+static enum kafka_error initialize_state(struct operation *op)
 {
     struct share_state value = op->requested;
     /* A delayed copy of the first initialization, which is at offset -1 or 0, must not erase the
@@ -125,7 +125,7 @@ static int16_t initialize_state(struct operation *op)
 
 /* Returns an error unless the state may have `batch_count` batches. A state that does not fit into
  * a snapshot would stop the pruning of the log for ever. */
-static int16_t admit_batches(struct operation *op, int32_t batch_count)
+static enum kafka_error admit_batches(struct operation *op, int32_t batch_count)
 {
     struct coordinator_shard *base = &op->shard->base;
     size_t key_size = (size_t)op->key.size;
@@ -145,14 +145,14 @@ static int16_t admit_batches(struct operation *op, int32_t batch_count)
 
 /* Stores the new numbers in `value`, and adds its batches: as an update, or as a snapshot if enough
  * updates precede it. */
-static int16_t store_change(struct operation *op, struct share_state value)
+static enum kafka_error store_change(struct operation *op, struct share_state value)
 {
     const struct stored_state *stored = op->stored;
     struct state_batches added = state_batches_merge((struct state_batches){0}, value.batches,
                                                      value.batch_count, value.start_offset);
     struct state_batches merged =
         state_batches_merge(stored->batches, added.items, added.count, value.start_offset);
-    int16_t error = admit_batches(op, merged.count);
+    enum kafka_error error = admit_batches(op, merged.count);
     if (error == KAFKA_NONE) {
         struct coordinator_batch batch = coordinator_batch_of(&op->shard->base);
         bool is_snapshot = stored->update_count >= op->shard->service->config.updates_per_snapshot;
@@ -171,7 +171,7 @@ static int16_t store_change(struct operation *op, struct share_state value)
 }
 
 /* Writes can arrive out of order, so the start offset and its count only advance. */
-static int16_t write_state(struct operation *op)
+static enum kafka_error write_state(struct operation *op)
 {
     const struct share_state *requested = &op->requested;
     struct share_state value = op->stored->value;
@@ -184,13 +184,13 @@ static int16_t write_state(struct operation *op)
     value.batches = requested->batches;
     value.batch_count = requested->batch_count;
     bool advances = value.start_offset > op->stored->value.start_offset;
-    int16_t error = store_change(op, value);
+    enum kafka_error error = store_change(op, value);
     /* Replay cannot tell a snapshot without batches from an initialization. */
     op->stored->has_progress |= advances && error == KAFKA_NONE;
     return error;
 }
 
-static int16_t read_state(struct operation *op)
+static enum kafka_error read_state(struct operation *op)
 {
     struct arena *arena = op->call->arena;
     if (arena->used_bytes > RESPONSE_MAX_BYTES) {
@@ -212,7 +212,7 @@ static int16_t read_state(struct operation *op)
     return KAFKA_NONE;
 }
 
-static int16_t read_summary(struct operation *op)
+static enum kafka_error read_summary(struct operation *op)
 {
     if (op->stored != NULL) {
         op->result = op->stored->value;
@@ -222,7 +222,7 @@ static int16_t read_summary(struct operation *op)
     return KAFKA_NONE;
 }
 
-static int16_t delete_state(struct operation *op)
+static enum kafka_error delete_state(struct operation *op)
 {
     if (op->stored == NULL) {
         return KAFKA_NONE;
@@ -232,7 +232,7 @@ static int16_t delete_state(struct operation *op)
     return append(op, &batch);
 }
 
-static int16_t apply(struct operation *op)
+static enum kafka_error apply(struct operation *op)
 {
     switch (op->call->api_key) {
     case WIRE_INITIALIZE_SHARE_GROUP_STATE:
@@ -250,7 +250,7 @@ static int16_t apply(struct operation *op)
 }
 
 /* Replaces a partition's result. `part` is its struct wire_value. */
-static void fail_partition(void *part, int16_t error)
+static void fail_partition(void *part, enum kafka_error error)
 {
     const struct wire_value *result = part;
     struct share_state state = {0};
@@ -273,7 +273,7 @@ static void handle_partition(struct coordinator_call *call, const struct uuid *t
     op.result =
         (struct share_state){.partition = op.requested.partition, .delivery_complete_count = -1};
     op.key = share_coordinator_key(&scratch, op.group_id, topic_id, op.requested.partition);
-    int16_t error;
+    enum kafka_error error;
     struct coordinator_shard *base =
         coordinator_shard_for(&state->service->runtime, op.key, &error);
     if (base != NULL) {

@@ -35,7 +35,7 @@ void sweep_request(struct share_shard *shard, unsigned purpose)
     }
 }
 
-static void prune_log(struct coordinator_wait *wait, int16_t error)
+static void prune_log(struct coordinator_wait *wait, enum kafka_error error)
 {
     struct share_shard *shard = CONTAINER_OF(wait, struct share_shard, prune_wait);
     if (shard->base.state != SHARD_ACTIVE) {

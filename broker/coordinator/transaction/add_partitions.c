@@ -12,8 +12,8 @@
 
 enum { BROKER_VERSION = 4 };
 
-static int16_t check_producer(const struct transaction *txn, int64_t producer_id,
-                              int16_t producer_epoch)
+static enum kafka_error check_producer(const struct transaction *txn, int64_t producer_id,
+                                       int16_t producer_epoch)
 {
     /* This comes first because the producer may already have its next ID. */
     if (txn != NULL && txn_is_prepared(txn)) {
@@ -42,9 +42,9 @@ static bool has_all_partitions(const struct transaction *txn,
 
 /* Adds partitions, and begins the transaction if necessary. `account` is NULL if the request comes
  * from a partition's leader, so that the owner of the transactional ID pays. */
-static int16_t add_topics(struct transaction *txn, struct memory_account *account,
-                          const struct add_partitions_to_txn_request_topic *topics,
-                          int32_t topic_count, int16_t version)
+static enum kafka_error add_topics(struct transaction *txn, struct memory_account *account,
+                                   const struct add_partitions_to_txn_request_topic *topics,
+                                   int32_t topic_count, int16_t version)
 {
     if (txn->state.transaction_status == TXN_ONGOING &&
         has_all_partitions(txn, topics, topic_count)) {
@@ -73,7 +73,7 @@ static int16_t add_topics(struct transaction *txn, struct memory_account *accoun
     }
     state.transaction_status = TXN_ONGOING;
     state.client_transaction_version = version;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (begins || all.count > txn->partitions.count) {
         struct marker_targets added = marker_memory_prepare(txn, all);
         int64_t bytes =
@@ -100,7 +100,7 @@ static bool check_partitions(struct transactions *service, struct coordinator_ca
     for (int32_t i = 0; i < in->topics.count; i++) {
         const struct add_partitions_to_txn_request_topic *topic = &in->topics.items[i];
         struct add_partitions_to_txn_response_topic *result = &out->topic_results.items[i];
-        int16_t denied = call->rejection;
+        enum kafka_error denied = call->rejection;
         if (denied == KAFKA_NONE && call->authorize_topic != NULL) {
             denied = call->authorize_topic(call, topic->name);
         }
@@ -110,7 +110,7 @@ static bool check_partitions(struct transactions *service, struct coordinator_ca
             int32_t partition = topic->partitions.items[j];
             bool exists =
                 txn_find_topic_with_id(service, topic->name, &topic->topic_id, partition) != NULL;
-            int16_t error =
+            enum kafka_error error =
                 denied != KAFKA_NONE || exists ? denied : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             result->results_by_partition.items[j] =
                 (struct add_partitions_to_txn_response_partition){partition, error};
@@ -121,8 +121,8 @@ static bool check_partitions(struct transactions *service, struct coordinator_ca
 }
 
 /* Sets `error` for the partitions that have none yet, except for those in `except`. */
-static void fail_partitions(struct add_partitions_to_txn_response_transaction *out, int16_t error,
-                            struct txn_partitions except)
+static void fail_partitions(struct add_partitions_to_txn_response_transaction *out,
+                            enum kafka_error error, struct txn_partitions except)
 {
     FOR_EACH_MUTABLE(topic, out->topic_results.items, out->topic_results.count) {
         FOR_EACH_MUTABLE(result, topic->results_by_partition.items,
@@ -135,14 +135,15 @@ static void fail_partitions(struct add_partitions_to_txn_response_transaction *o
     }
 }
 
-static void fail_transaction(void *result, int16_t error)
+static void fail_transaction(void *result, enum kafka_error error)
 {
     fail_partitions(result, error, (struct txn_partitions){0});
 }
 
 /* A held marker that is sent later, also by the next coordinator, would end the new transaction. */
-static int16_t check_held_markers(struct transaction *txn,
-                                  const struct add_partitions_to_txn_request_transaction *in)
+static enum kafka_error
+check_held_markers(struct transaction *txn,
+                   const struct add_partitions_to_txn_request_transaction *in)
 {
     FOR_EACH_ITEM(topic, in->topics) {
         const struct image_topic *live = txn_find_topic(txn->shard->service, topic->name, 0);
@@ -162,7 +163,7 @@ static void add_or_verify(struct transactions *service, struct coordinator_call 
                           const struct add_partitions_to_txn_request_transaction *in,
                           struct add_partitions_to_txn_response_transaction *out)
 {
-    int16_t error = KAFKA_OPERATION_NOT_ATTEMPTED;
+    enum kafka_error error = KAFKA_OPERATION_NOT_ATTEMPTED;
     struct txn_shard *shard = check_partitions(service, call, in, out)
                                   ? txn_find_shard(service, in->transactional_id, &error)
                                   : NULL;
@@ -213,7 +214,7 @@ void txn_add_partitions(struct transactions *service, struct coordinator_call *c
     /* Until there are results, their count is the position at which a delayed call continues. */
     int32_t *next = &response->results_by_transaction.count;
     for (; *next < count; ++*next) {
-        int16_t error;
+        enum kafka_error error;
         struct wire_str id = in[*next].transactional_id;
         if (txn_await_completion(txn_find(txn_find_shard(service, id, &error), id), call,
                                  txn_add_partitions)) {
@@ -238,8 +239,8 @@ void txn_add_partitions(struct transactions *service, struct coordinator_call *c
     coordinator_call_done(call);
 }
 
-static int16_t add_group_partition(struct transaction *txn, struct memory_account *account,
-                                   struct wire_str group_id)
+static enum kafka_error add_group_partition(struct transaction *txn, struct memory_account *account,
+                                            struct wire_str group_id)
 {
     const struct transactions_config *config = &txn->shard->service->config;
     const struct coordinator *groups = config->group_coordinator;
@@ -269,7 +270,7 @@ void txn_add_offsets(struct transactions *service, struct coordinator_call *call
         return;
     }
     if (shard != NULL) {
-        int16_t error = check_producer(txn, request->producer_id, request->producer_epoch);
+        enum kafka_error error = check_producer(txn, request->producer_id, request->producer_epoch);
         response->error_code = error != KAFKA_NONE
                                    ? txn_client_error(call, 2, error)
                                    : add_group_partition(txn, call->account, request->group_id);

@@ -10,7 +10,8 @@
 #include "common/wire/kafka_error.h"
 
 /* Decides the transaction. `version` is the transaction protocol version. */
-static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bool bump_epoch)
+static enum kafka_error prepare(struct transaction *txn, bool commit, int16_t version,
+                                bool bump_epoch)
 {
     struct transactions *service = txn->shard->service;
     struct transaction_log_value state = txn->state;
@@ -44,14 +45,14 @@ static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bo
     return KAFKA_NONE;
 }
 
-int16_t txn_fence(struct transaction *txn)
+enum kafka_error txn_fence(struct transaction *txn)
 {
     ASSERT(txn->state.transaction_status == TXN_ONGOING);
     bool v2 = txn->shard->service->transaction_version >= TXN_VERSION_2;
     return prepare(txn, false, v2 ? TXN_VERSION_2 : 0, true);
 }
 
-static int16_t check_retry(const struct transaction *txn, bool commit)
+static enum kafka_error check_retry(const struct transaction *txn, bool commit)
 {
     ASSERT(txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn));
     return txn->state.transaction_status == (commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT)
@@ -59,7 +60,7 @@ static int16_t check_retry(const struct transaction *txn, bool commit)
                : KAFKA_INVALID_TXN_STATE;
 }
 
-static int16_t end_original(struct transaction *txn, const struct end_txn_request *request)
+static enum kafka_error end_original(struct transaction *txn, const struct end_txn_request *request)
 {
     if (request->producer_id != txn->state.producer_id) {
         return KAFKA_INVALID_PRODUCER_ID_MAPPING;
@@ -74,7 +75,7 @@ static int16_t end_original(struct transaction *txn, const struct end_txn_reques
                                 : check_retry(txn, request->committed);
 }
 
-static int16_t end_v2(struct transaction *txn, const struct end_txn_request *request)
+static enum kafka_error end_v2(struct transaction *txn, const struct end_txn_request *request)
 {
     const struct transaction_log_value *state = &txn->state;
     bool missed_new_id = request->producer_id == state->previous_producer_id &&
@@ -99,7 +100,7 @@ static int16_t end_v2(struct transaction *txn, const struct end_txn_request *req
     return is_retry ? check_retry(txn, request->committed) : KAFKA_PRODUCER_FENCED;
 }
 
-static void fail_end(struct coordinator_call *call, int16_t error)
+static void fail_end(struct coordinator_call *call, enum kafka_error error)
 {
     struct end_txn_response *response = call->response;
     wire_defaults(&wire_end_txn_response, response);
@@ -110,7 +111,7 @@ void txn_end(struct transactions *service, struct coordinator_call *call)
 {
     const struct end_txn_request *request = call->request;
     struct end_txn_response *response = call->response;
-    int16_t error;
+    enum kafka_error error;
     struct txn_shard *shard = txn_find_shard(service, request->transactional_id, &error);
     struct transaction *txn = txn_find(shard, request->transactional_id);
     if (txn == NULL) {

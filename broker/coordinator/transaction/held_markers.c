@@ -146,7 +146,7 @@ void held_markers_fill(const struct transaction *txn, struct transaction_log_val
     }
 }
 
-int16_t held_markers_save(struct transaction *txn)
+enum kafka_error held_markers_save(struct transaction *txn)
 {
     /* A new record would restart the markers of a prepared transaction. Its completion saves. */
     return txn->held != NULL && txn->held->is_dirty && !txn_is_prepared(txn)

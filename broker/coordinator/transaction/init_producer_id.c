@@ -13,9 +13,9 @@
 #include "common/wire/kafka_error.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
-enum { NEEDS_PRODUCER_ID = INT16_MIN };
+static const enum kafka_error NEEDS_PRODUCER_ID = INT16_MIN;
 
-static void fail_init(struct coordinator_call *call, int16_t error)
+static void fail_init(struct coordinator_call *call, enum kafka_error error)
 {
     struct init_producer_id_response *response = call->response;
     response->error_code = txn_client_error(call, 4, error);
@@ -23,17 +23,17 @@ static void fail_init(struct coordinator_call *call, int16_t error)
     response->producer_epoch = -1;
 }
 
-static int16_t assign_new_id(struct transactions *service,
-                             struct init_producer_id_response *response)
+static enum kafka_error assign_new_id(struct transactions *service,
+                                      struct init_producer_id_response *response)
 {
     response->producer_id = service->config.next_producer_id(service->config.ctx);
     response->producer_epoch = 0;
     return response->producer_id >= 0 ? KAFKA_NONE : NEEDS_PRODUCER_ID;
 }
 
-static int16_t assign_next_epoch(struct transaction *txn,
-                                 const struct init_producer_id_request *request,
-                                 struct init_producer_id_response *response)
+static enum kafka_error assign_next_epoch(struct transaction *txn,
+                                          const struct init_producer_id_request *request,
+                                          struct init_producer_id_response *response)
 {
     const struct transaction_log_value *state = &txn->state;
     bool is_new_instance = request->producer_id == -1;
@@ -61,8 +61,8 @@ static int16_t assign_next_epoch(struct transaction *txn,
     return KAFKA_NONE;
 }
 
-static int16_t init_transactional(struct txn_shard *shard, struct transaction *txn,
-                                  struct coordinator_call *call)
+static enum kafka_error init_transactional(struct txn_shard *shard, struct transaction *txn,
+                                           struct coordinator_call *call)
 {
     const struct init_producer_id_request *request = call->request;
     struct init_producer_id_response *response = call->response;
@@ -76,8 +76,8 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
         return KAFKA_CONCURRENT_TRANSACTIONS; /* The transaction's timeout still aborts it. */
     }
     int64_t start_offset = coordinator_end_offset(&shard->base);
-    int16_t error = txn != NULL ? assign_next_epoch(txn, request, response)
-                                : assign_new_id(shard->service, response);
+    enum kafka_error error = txn != NULL ? assign_next_epoch(txn, request, response)
+                                         : assign_new_id(shard->service, response);
     if (was_ongoing && txn->state.transaction_status != TXN_ONGOING) {
         struct audit_batch audit = {0};
         audit_add(&audit, coordinator_requester(call),
@@ -111,7 +111,7 @@ void txn_init_producer_id(struct transactions *service, struct coordinator_call 
 {
     const struct init_producer_id_request *request = call->request;
     struct txn_shard *shard = NULL;
-    int16_t error;
+    enum kafka_error error;
     if ((request->producer_id == -1) != (request->producer_epoch == -1) ||
         request->transactional_id.size == 0) {
         error = KAFKA_INVALID_REQUEST;

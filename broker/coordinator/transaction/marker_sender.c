@@ -112,7 +112,8 @@ static void report_delay(struct transaction *txn, const struct txn_partition *pa
             (long long)age_ms, reason);
 }
 
-static void apply_result(struct transaction *txn, struct txn_partition *partition, int16_t error)
+static void apply_result(struct transaction *txn, struct txn_partition *partition,
+                         enum kafka_error error)
 {
     struct transactions *service = txn->shard->service;
     if (error == KAFKA_INVALID_PRODUCER_EPOCH) {
@@ -312,7 +313,7 @@ static bool on_retry(struct coordinator_timer *timer)
     return true;
 }
 
-static void on_decided(struct coordinator_wait *wait, int16_t error)
+static void on_decided(struct coordinator_wait *wait, enum kafka_error error)
 {
     /* After an error, the retry timer notices if the record is committed after all. */
     if (error == KAFKA_NONE) {

@@ -20,7 +20,7 @@ struct marker_writes {
 struct marker_write {
     struct replica_append append;
     struct list node;
-    int16_t *error;
+    enum kafka_error *error;
     struct audit_batch audit;
 };
 
@@ -59,8 +59,8 @@ static void on_appended(struct replica_append *append)
     }
 }
 
-static int16_t check_epochs(const struct log *log,
-                            const struct write_txn_markers_request_marker *marker)
+static enum kafka_error check_epochs(const struct log *log,
+                                     const struct write_txn_markers_request_marker *marker)
 {
     struct log_producer producer = log_find_producer(log, marker->producer_id);
     /* A version 2 marker carries the epoch of the producer's next transaction. If that transaction
@@ -93,10 +93,10 @@ static struct buf *build_marker(const struct write_txn_markers_request_marker *m
 
 /* Returns the error of a rejected marker. The result of an accepted one is stored in `out` later.
  */
-static int16_t append_marker(struct marker_writes *writes,
-                             const struct write_txn_markers_request_marker *marker,
-                             const struct write_txn_markers_request_topic *in,
-                             struct write_txn_markers_response_partition *out)
+static enum kafka_error append_marker(struct marker_writes *writes,
+                                      const struct write_txn_markers_request_marker *marker,
+                                      const struct write_txn_markers_request_topic *in,
+                                      struct write_txn_markers_response_partition *out)
 {
     struct transactions *service = writes->service;
     struct coordinator *groups = service->config.group_coordinator;
@@ -106,7 +106,7 @@ static int16_t append_marker(struct marker_writes *writes,
         topic != NULL ? replicas_find(service->config.replicas, &topic->id, out->partition_index)
                       : NULL;
     replica_prioritize(replica);
-    int16_t error =
+    enum kafka_error error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     RETURN_IF_ERROR(error);
     RETURN_IF_ERROR(check_epochs(replica_log(replica), marker));

@@ -124,7 +124,8 @@ static inline bool txn_is_prepared(const struct transaction *txn)
 
 /* Returns the active shard of a transactional ID. Otherwise returns NULL and sets *error to
  * INVALID_REQUEST or as coordinator_shard_for does. */
-struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id, int16_t *error);
+struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id,
+                                 enum kafka_error *error);
 /* Returns NULL if the ID is unknown or `shard` is NULL. */
 struct transaction *txn_find(struct txn_shard *shard, struct wire_str id);
 void txn_free(struct transaction *txn);
@@ -132,11 +133,11 @@ void txn_free(struct transaction *txn);
 int64_t txn_bytes(size_t id_size, struct txn_partitions partitions);
 bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record *record);
 /* Appends and replays the new state of a transactional ID. Returns a Kafka error code. */
-int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
-                  struct txn_partitions partitions);
+enum kafka_error txn_write(struct txn_shard *shard, struct wire_str id,
+                           struct transaction_log_value state, struct txn_partitions partitions);
 /* Like txn_write, for a record that is no transition. Only its held markers are updated. */
-int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
-                  struct txn_partitions partitions);
+enum kafka_error txn_store(struct txn_shard *shard, struct wire_str id,
+                           struct transaction_log_value state, struct txn_partitions partitions);
 void txn_add_tombstone(struct coordinator_batch *batch, const struct transaction *txn);
 /* Returns true if a response that depends on the transaction's state need not wait. */
 bool txn_is_committed(const struct transaction *txn);
@@ -184,7 +185,8 @@ enum logger_level txn_warning_level(struct transactions *service);
 struct env_post *txn_retry_later(struct transactions *service, struct coordinator_call *call,
                                  void (*handle)(struct transactions *, struct coordinator_call *));
 /* Replaces PRODUCER_FENCED for request versions below `since`, which predate it (KIP-588). */
-int16_t txn_client_error(const struct coordinator_call *call, int16_t since, int16_t error);
+enum kafka_error txn_client_error(const struct coordinator_call *call, int16_t since,
+                                  enum kafka_error error);
 
 /* marker_memory.c */
 
@@ -211,7 +213,7 @@ int64_t held_markers_bytes(const struct transaction_log_value *state);
 void held_markers_fill(const struct transaction *txn, struct transaction_log_value *next,
                        struct arena *arena);
 /* Appends a record if markers were written since the last one. Returns a Kafka error code. */
-int16_t held_markers_save(struct transaction *txn);
+enum kafka_error held_markers_save(struct transaction *txn);
 /* `result` is NULL if the request has failed. */
 void held_markers_on_response(struct transaction *txn, const struct uuid *topic_id,
                               const struct write_txn_markers_response_marker *result);
@@ -237,7 +239,7 @@ bool txn_await_completion(struct transaction *txn, struct coordinator_call *call
 /* Request handlers */
 
 /* Aborts an ongoing transaction and fences its producer. Returns a Kafka error code. */
-int16_t txn_fence(struct transaction *txn);
+enum kafka_error txn_fence(struct transaction *txn);
 void txn_init_producer_id(struct transactions *service, struct coordinator_call *call);
 void txn_end(struct transactions *service, struct coordinator_call *call);
 void txn_add_partitions(struct transactions *service, struct coordinator_call *call);

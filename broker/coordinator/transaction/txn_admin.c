@@ -16,11 +16,11 @@ struct description {
     struct string_set described;
 };
 
-static int16_t describe_one(struct description *d, struct coordinator_call *call,
-                            struct describe_transactions_response_transaction_state *out)
+static enum kafka_error describe_one(struct description *d, struct coordinator_call *call,
+                                     struct describe_transactions_response_transaction_state *out)
 {
     struct arena *arena = call->arena;
-    int16_t error;
+    enum kafka_error error;
     struct txn_shard *shard = txn_find_shard(d->service, out->transactional_id, &error);
     struct transaction *txn = txn_find(shard, out->transactional_id);
     if (txn == NULL) {
@@ -178,7 +178,7 @@ static void free_listing(struct coordinator_call *call)
     pattern_match_free(listing->match);
 }
 
-static void finish_listing(struct coordinator_call *call, int16_t error)
+static void finish_listing(struct coordinator_call *call, enum kafka_error error)
 {
     struct list_transactions_response *response = call->response;
     response->error_code = error;

@@ -71,7 +71,7 @@ static void expire_ids(struct coordinator_turn *turn)
     struct transactions *service = shard->service;
     int64_t cutoff_ms = env_wall_ms(service->env) - service->config.id_expiration_ms;
     struct coordinator_batch batch = coordinator_batch_of(&shard->base);
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     struct transaction *txn;
     do {
         txn = next_in_slice(shard, &shard->expiry_sweep);
@@ -139,7 +139,7 @@ static void *first_txn(struct coordinator_shard *base)
     return txn_shard_of(base)->txns;
 }
 
-static void free_txn(void *txn, int16_t error)
+static void free_txn(void *txn, enum kafka_error error)
 {
     (void)error; /* Delayed requests run again, and find that the shard is gone. */
     txn_completion_free(txn);

@@ -5,7 +5,7 @@
 
 bool txn_scan_next(struct transactions *service, struct txn_scan *scan)
 {
-    int16_t error;
+    enum kafka_error error;
     struct coordinator_shard *base =
         coordinator_shard_at(&service->coordinator, scan->next_shard - 1, &error);
     const struct transaction *txn = base != NULL ? txn_shard_of(base)->scan.current : NULL;

@@ -89,7 +89,8 @@ static struct txn_partitions copy_partitions(const struct transaction_log_value 
     return out;
 }
 
-struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id, int16_t *error)
+struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str id,
+                                 enum kafka_error *error)
 {
     *error = KAFKA_INVALID_REQUEST;
     struct coordinator_shard *base =
@@ -219,8 +220,8 @@ static int16_t value_version(const struct txn_shard *shard,
            state->held_markers.count > 0;
 }
 
-int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
-                  struct txn_partitions partitions)
+enum kafka_error txn_write(struct txn_shard *shard, struct wire_str id,
+                           struct transaction_log_value state, struct txn_partitions partitions)
 {
     const struct transaction *txn = txn_find(shard, id);
     ASSERT(is_valid_transition(txn, state.transaction_status));
@@ -234,8 +235,8 @@ int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transactio
     return txn_store(shard, id, state, partitions);
 }
 
-int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
-                  struct txn_partitions partitions)
+enum kafka_error txn_store(struct txn_shard *shard, struct wire_str id,
+                           struct transaction_log_value state, struct txn_partitions partitions)
 {
     const struct transaction *txn = txn_find(shard, id);
     LOCAL_ARENA(arena);
@@ -251,7 +252,7 @@ int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transactio
     batch.account = txn != NULL ? txn->charge.owned.account : shard->initializer;
     coordinator_batch_add(&batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key,
                           &wire_transaction_log_value, value_version(shard, &state), &state);
-    int16_t error = coordinator_append(&batch);
+    enum kafka_error error = coordinator_append(&batch);
     if (error != KAFKA_NONE) {
         env_log(shard->service->env, txn_warning_level(shard->service),
                 "transaction %.*s: cannot write to __transaction_state-%d: %s; check the "
@@ -327,7 +328,8 @@ struct env_post *txn_retry_later(struct transactions *service, struct coordinato
     return &retry->post;
 }
 
-int16_t txn_client_error(const struct coordinator_call *call, int16_t since, int16_t error)
+enum kafka_error txn_client_error(const struct coordinator_call *call, int16_t since,
+                                  enum kafka_error error)
 {
     return error == KAFKA_PRODUCER_FENCED && call->api_version < since
                ? KAFKA_INVALID_PRODUCER_EPOCH

@@ -16,7 +16,7 @@ enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };
 /* Returns the partition's leader replica and the producer's state there, or NULL with *error. */
 static struct replica *find_producer(const struct txn_verification *v,
                                      const struct txn_verified_partition *partition,
-                                     struct log_producer *producer, int16_t *error)
+                                     struct log_producer *producer, enum kafka_error *error)
 {
     struct replica *replica =
         replicas_find(v->service->config.replicas, &partition->topic_id, partition->partition);
@@ -46,11 +46,11 @@ static bool needs_confirmation(const struct txn_verification *v, const struct re
     return v->enabled && begins;
 }
 
-int16_t txn_verification_recheck(const struct txn_verification *v,
-                                 const struct txn_verified_partition *partition)
+enum kafka_error txn_verification_recheck(const struct txn_verification *v,
+                                          const struct txn_verified_partition *partition)
 {
     struct log_producer producer;
-    int16_t error;
+    enum kafka_error error;
     ASSERT(partition >= v->partitions && partition < v->partitions + v->count);
     struct replica *replica = find_producer(v, partition, &producer, &error);
     if (replica == NULL || !needs_confirmation(v, replica, &producer)) {
@@ -178,7 +178,7 @@ static void on_timer(struct env_timer *timer)
     }
 }
 
-static int16_t producer_error(const struct txn_verification *v, int16_t error)
+static enum kafka_error producer_error(const struct txn_verification *v, enum kafka_error error)
 {
     switch (error) {
     case KAFKA_PRODUCER_FENCED:
@@ -197,7 +197,7 @@ static int16_t producer_error(const struct txn_verification *v, int16_t error)
 /* The partitions of a response in sorted order, and the error code of each. */
 struct results {
     struct txn_partitions partitions;
-    int16_t *errors;
+    enum kafka_error *errors;
 };
 
 static struct results sort_results(const struct add_partitions_to_txn_response_transaction *result,
@@ -226,8 +226,8 @@ static struct results sort_results(const struct add_partitions_to_txn_response_t
     return out;
 }
 
-static int16_t find_error(const struct txn_verification *v, const struct results *results,
-                          const struct txn_verified_partition *partition)
+static enum kafka_error find_error(const struct txn_verification *v, const struct results *results,
+                                   const struct txn_verified_partition *partition)
 {
     const struct image_topic *topic = image_topic_by_id(v->service->image, &partition->topic_id);
     const struct txn_partition *found =
@@ -301,7 +301,7 @@ bool txn_verify(struct transactions *service, struct txn_verification *v)
     v->timer.fire = on_timer;
     list_init(&v->requests);
     /* These values must not reach the log, or fail a request that other producers share. */
-    int16_t error =
+    enum kafka_error error =
         v->producer_id < 0      ? KAFKA_INVALID_PRODUCER_ID_MAPPING
         : v->producer_epoch < 0 ? KAFKA_INVALID_PRODUCER_EPOCH
         : v->transactional_id.size < 0 || wire_str_encoded_size(v->transactional_id) > INT16_MAX

@@ -20,7 +20,7 @@ struct txn_verified_partition {
     int32_t partition;
     /* The result, as a Kafka error code. COORDINATOR_NOT_AVAILABLE stands for every failure to
      * reach the coordinator. */
-    int16_t error;
+    enum kafka_error error;
     /* Private. The last two fields describe the partition when the coordinator was asked. */
     bool pending;
     int32_t leader_epoch;
@@ -52,5 +52,5 @@ bool txn_verify(struct transactions *service, struct txn_verification *verificat
 void txn_verification_cancel(struct txn_verification *verification);
 /* Returns the error for appending to a verified partition now. The transaction may have ended since
  * `done` ran, so a caller that has returned to the event loop must check this. */
-int16_t txn_verification_recheck(const struct txn_verification *verification,
-                                 const struct txn_verified_partition *partition);
+enum kafka_error txn_verification_recheck(const struct txn_verification *verification,
+                                          const struct txn_verified_partition *partition);

@@ -252,8 +252,8 @@ void producers_free(struct producers *p);
 /* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH,
  * INVALID_TXN_STATE or OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the
  * retained batches. */
-int16_t producers_check(const struct producers *p, const struct producer_append *append,
-                        const struct producer_batch **duplicate);
+enum kafka_error producers_check(const struct producers *p, const struct producer_append *append,
+                                 const struct producer_batch **duplicate);
 /* Updates the producer state with a batch, without checking its sequence. Applying the same batch
  * again has no effect. The result is valid until the next change. */
 struct producer *producers_update(struct producers *p, const struct producer_append *append);

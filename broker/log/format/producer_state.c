@@ -94,8 +94,8 @@ static int32_t last_sequence_of(const struct producer_append *append)
     return sequence_add(append->first_sequence, append->record_count - 1);
 }
 
-int16_t producers_check(const struct producers *p, const struct producer_append *append,
-                        const struct producer_batch **duplicate)
+enum kafka_error producers_check(const struct producers *p, const struct producer_append *append,
+                                 const struct producer_batch **duplicate)
 {
     *duplicate = NULL;
     ASSERT(append->id >= 0);
@@ -111,9 +111,9 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
         return KAFKA_INVALID_PRODUCER_EPOCH;
     }
     /* A producer cannot write outside its own open transaction. */
-    int16_t in_order = known->txn_first_offset >= 0 && !append->transactional
-                           ? KAFKA_INVALID_TXN_STATE
-                           : KAFKA_NONE;
+    enum kafka_error in_order = known->txn_first_offset >= 0 && !append->transactional
+                                    ? KAFKA_INVALID_TXN_STATE
+                                    : KAFKA_NONE;
     if (append->epoch > known->epoch) {
         return append->first_sequence == 0 ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }

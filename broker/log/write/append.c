@@ -7,7 +7,7 @@
 #include "common/wire/record_iterator.h"
 
 struct rejection {
-    int16_t error;
+    enum kafka_error error;
     const char *message;
 };
 
@@ -22,7 +22,7 @@ const char *const log_full_message =
 
 static const struct rejection accepted = {KAFKA_NONE, NULL};
 
-static void reject(struct log_append_result *result, int16_t error, const char *message)
+static void reject(struct log_append_result *result, enum kafka_error error, const char *message)
 {
     *result = (struct log_append_result){.error = error,
                                          .message = message,
@@ -42,7 +42,7 @@ static struct rejection check_producer(const struct log *log, const struct batch
     }
     struct producer_append append = producer_append_of(batch, NULL);
     append.from_coordinator = origin.is_coordinator;
-    int16_t error = producers_check(log->producers, &append, duplicate);
+    enum kafka_error error = producers_check(log->producers, &append, duplicate);
     bool is_next =
         error == KAFKA_NONE && *duplicate == NULL && !append.control && !origin.is_coordinator;
     if ((is_next || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) &&

@@ -26,13 +26,13 @@ void batch_validator_limit_decompression(size_t max_bytes)
     decompressed_batch_max_bytes = max_bytes;
 }
 
-static void reject(struct validation_result *result, int16_t error, const char *message)
+static void reject(struct validation_result *result, enum kafka_error error, const char *message)
 {
     result->error = error;
     result->message = message;
 }
 
-static void reject_record(struct validation_result *result, int32_t index, int16_t error,
+static void reject_record(struct validation_result *result, int32_t index, enum kafka_error error,
                           const char *message)
 {
     /* As in Kafka, INVALID_TIMESTAMP takes precedence over the errors of other records. */

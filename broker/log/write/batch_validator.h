@@ -24,9 +24,9 @@ struct batch_summary {
 };
 
 struct validation_result {
-    int16_t error;         /* Kafka error code */
-    const char *message;   /* static error message for the producer; NULL on success */
-    struct buf *rewritten; /* if not NULL, the batch to append instead of the original */
+    enum kafka_error error; /* Kafka error code */
+    const char *message;    /* static error message for the producer; NULL on success */
+    struct buf *rewritten;  /* if not NULL, the batch to append instead of the original */
     struct record_error *record_errors;
     size_t record_error_count;
     size_t record_error_capacity;

@@ -117,7 +117,7 @@ static void add_request_type(struct scrape *scrape, const char *name,
     }
     for (int i = 0; i < COUNTED_ERRORS; i++) {
         if (counters->by_error[i] > 0) {
-            const char *error = kafka_error_name((int16_t)(i - 1));
+            const char *error = kafka_error_name((enum kafka_error)(i - 1));
             samples_add(out, METRIC_ERRORS, samples_label(out, labels, "error", error),
                         counters->by_error[i]);
         }

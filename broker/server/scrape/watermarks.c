@@ -88,9 +88,10 @@ static void send_request(struct leader_query *query)
 }
 
 /* Returns the error code of a partition that failed, or 0. */
-static int16_t store_offsets(struct watermarks *all, const struct list_offsets_response *response)
+static enum kafka_error store_offsets(struct watermarks *all,
+                                      const struct list_offsets_response *response)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(in, response->topics) {
         struct watermark_topic *topic = find_topic(all, in->name);
         for (int32_t k = 0; topic != NULL && k < in->partitions.count; k++) {
@@ -113,7 +114,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     struct broker *broker = query->scrape->broker;
     struct watermarks *all = &query->scrape->watermarks;
     bool responded = result->error == ERR_NONE;
-    int16_t error = responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
+    enum kafka_error error =
+        responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
     if (error != KAFKA_NONE) {
         env_log(broker->env,
                 warning_limit_level(broker->env, &broker->group_lag_warning, KAFKA_NONE),

@@ -127,7 +127,8 @@ const char *remote_metadata_problem(const struct remote_metadata *metadata,
 /* Describes the failure of a request to broker `broker_id`, with the remedy if there is one.
  * `result` is used if it has no response, and `kafka_error` otherwise. */
 void remote_metadata_describe_error(struct err_text *text, int32_t broker_id,
-                                    const struct client_result *result, int16_t kafka_error);
+                                    const struct client_result *result,
+                                    enum kafka_error kafka_error);
 
 /* segments.c */
 

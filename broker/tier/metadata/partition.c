@@ -42,7 +42,7 @@ static void back_off(struct metadata_partition *p)
 }
 
 /* The caller has put the cause into p->failure. */
-static void note_failure(struct metadata_partition *p, int16_t error)
+static void note_failure(struct metadata_partition *p, enum kafka_error error)
 {
     struct remote_metadata *metadata = p->metadata;
     err_wrap(&p->failure, "cannot read " REMOTE_LOG_METADATA_TOPIC "-%" PRId32, p->index);
@@ -61,7 +61,7 @@ static void note_failure(struct metadata_partition *p, int16_t error)
 }
 
 static void note_request_failure(struct rpc_entry *entry, const struct client_result *result,
-                                 int16_t error)
+                                 enum kafka_error error)
 {
     struct metadata_partition *p = entry->ctx;
     remote_metadata_describe_error(&p->failure, entry->broker_id, result, error);
@@ -353,7 +353,7 @@ static void on_looked_up(struct rpc_entry *entry, const struct client_result *re
 {
     struct metadata_partition *p = entry->ctx;
     const struct list_offsets_response *response = result->response;
-    int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
+    enum kafka_error error = KAFKA_UNKNOWN_SERVER_ERROR;
     int64_t offset = -1;
     if (response != NULL && response->topics.count == 1) {
         const struct list_offsets_response_topic *topic = response->topics.items;

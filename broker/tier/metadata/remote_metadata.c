@@ -127,7 +127,8 @@ void remote_metadata_image_changed(struct remote_metadata *metadata)
 }
 
 void remote_metadata_describe_error(struct err_text *text, int32_t broker_id,
-                                    const struct client_result *result, int16_t kafka_error)
+                                    const struct client_result *result,
+                                    enum kafka_error kafka_error)
 {
     const char *remedy = "";
     if (kafka_error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {

@@ -181,8 +181,9 @@ static const void *build_produce(struct rpc_entry *const *entries, int32_t count
 }
 
 /* `response` may be NULL. Returns a Kafka error code. */
-static int16_t produce_result(const struct rpc_entry *entry,
-                              const struct produce_response *response, int64_t *base_offset)
+static enum kafka_error produce_result(const struct rpc_entry *entry,
+                                       const struct produce_response *response,
+                                       int64_t *base_offset)
 {
     if (response != NULL && response->responses.count == 1) {
         const struct produce_response_response *topic = response->responses.items;
@@ -206,7 +207,7 @@ static void on_produced(struct rpc_entry *entry, const struct client_result *res
 {
     struct remote_wait *wait = entry->ctx;
     int64_t base_offset = -1;
-    int16_t error = produce_result(entry, result->response, &base_offset);
+    enum kafka_error error = produce_result(entry, result->response, &base_offset);
     if (error != KAFKA_NONE) {
         remote_metadata_describe_error(&wait->why, entry->broker_id, result, error);
         err_wrap(&wait->why, "cannot write to " REMOTE_LOG_METADATA_TOPIC "-%" PRId32,

@@ -357,6 +357,19 @@ static void finish_unknown(struct action *a, const char *why, int done)
     text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
+static const char *advise_on_rejection(const struct action *a,
+                                       const struct action_response *response)
+{
+    const struct action_ops *ops = a->spec.ops;
+    bool is_own_request = a->batch.phase != ACTION_PHASE_HEALING;
+    if (ops->rest_service != NULL) {
+        return ops->rest_advice != NULL && is_own_request ? ops->rest_advice(response->http_status)
+                                                          : "Nothing was changed.";
+    }
+    return ops->advice != NULL && is_own_request ? ops->advice(response->code)
+                                                 : action_resource_advice(response->code);
+}
+
 static void handle_error_code(struct action *a, const struct action_response *response)
 {
     bool is_rest = a->spec.ops->rest_service != NULL;
@@ -394,12 +407,7 @@ static void handle_error_code(struct action *a, const struct action_response *re
     } else {
         set_outcome(a, ACTION_REJECTED);
         text_add(a->headline, "%s: %s", a->spec.ops->failed, why);
-        const struct action_ops *ops = a->spec.ops;
-        text_add(a->advice, "%s",
-                 ops->advice != NULL && a->batch.phase != ACTION_PHASE_HEALING
-                     ? ops->advice(is_rest ? response->http_status : response->code)
-                 : is_rest ? "Nothing was changed."
-                           : action_resource_advice(response->code));
+        text_add(a->advice, "%s", advise_on_rejection(a, response));
     }
 }
 

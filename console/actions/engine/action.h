@@ -312,9 +312,9 @@ struct action_response {
     /* True if the transport error occurred before the request was sent. If false, the broker may
      * have applied the request despite the error. */
     bool not_sent;
-    int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
-    int16_t http_status; /* From a REST service, whose refusals have the code INVALID_REQUEST. */
-    const char *message; /* The broker's error message, or NULL. */
+    enum kafka_error code; /* The top-level Kafka error code, or that of a failed partition. */
+    int16_t http_status;   /* From a REST service, whose refusals have the code INVALID_REQUEST. */
+    const char *message;   /* The broker's error message, or NULL. */
     int done; /* The number of partitions or resources that succeeded, even if others failed. */
     /* One flag per planned change, set if that change failed. NULL if the response has no
      * per-partition results. */
@@ -322,15 +322,15 @@ struct action_response {
 };
 
 /* Returns true if a request that failed with `code` may still have been applied. */
-bool action_error_is_ambiguous(int16_t code);
+bool action_error_is_ambiguous(enum kafka_error code);
 /* Chooses which error to report when several partitions fail. Returns true if `code` should replace
  * the error chosen so far. The first error is normally kept, but an error with an unknown outcome
  * (such as a timeout) takes priority. */
-bool action_error_takes_priority(int16_t code, int16_t so_far);
+bool action_error_takes_priority(enum kafka_error code, enum kafka_error so_far);
 /* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT, so that the outcome is reported as unknown.
  * A group coordinator returns COORDINATOR_NOT_AVAILABLE when replicating a write times out, and
  * that write may still commit. */
-int16_t action_map_coordinator_error(int16_t code);
+enum kafka_error action_map_coordinator_error(enum kafka_error code);
 
 enum action_result {
     ACTION_DONE,

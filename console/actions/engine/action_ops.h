@@ -94,7 +94,9 @@ struct action_ops {
     const char *api;     /* The Kafka API that the broker must support. */
     const char *unknown; /* The advice for an unknown outcome. Default: check the current state. */
     /* Returns the remedy for a Kafka error code. Default: action_resource_advice(). */
-    const char *(*advice)(int16_t code);
+    const char *(*advice)(enum kafka_error code);
+    /* Replaces `advice` for a kind with a `rest_service`. Default: say that nothing was changed. */
+    const char *(*rest_advice)(int16_t http_status);
 
     /* The journal keeps the spec's topic, broker and group, and the fields of each row that
      * action.h marks as journaled. To undo or resume an entry, the engine makes a spec of the
@@ -238,9 +240,9 @@ struct action_row *action_resource_row(struct action_plan *plan, const char *nam
                                        const char *to);
 /* The unknown-outcome and error messages of topic, group, broker and config actions. */
 extern const char action_resource_unknown[];
-const char *action_resource_advice(int16_t code);
+const char *action_resource_advice(enum kafka_error code);
 /* Returns the remedy for an AlterPartitionReassignments error. */
-const char *action_reassign_advice(int16_t code);
+const char *action_reassign_advice(enum kafka_error code);
 /* Returns the partition's current assignment, allocated in the plan's arena. */
 struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p);
 /* Returns the assignment without the replicas that an ongoing reassignment adds. */
@@ -297,6 +299,6 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
 bool batch_removes_needed_replica(const struct action_row *row, const struct model_partition *p);
 
 /* Returns the remedy for an ElectLeaders error. */
-const char *action_elect_advice(int16_t code);
+const char *action_elect_advice(enum kafka_error code);
 /* Returns the remedy for errors that any admin API can return. */
-const char *action_common_advice(int16_t code);
+const char *action_common_advice(enum kafka_error code);

@@ -103,20 +103,20 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
     return out;
 }
 
-bool action_error_is_ambiguous(int16_t code)
+bool action_error_is_ambiguous(enum kafka_error code)
 {
     return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
            code == KAFKA_NETWORK_EXCEPTION;
 }
 
-bool action_error_takes_priority(int16_t code, int16_t so_far)
+bool action_error_takes_priority(enum kafka_error code, enum kafka_error so_far)
 {
     return so_far == KAFKA_NONE
                ? code != KAFKA_NONE
                : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
 }
 
-int16_t action_map_coordinator_error(int16_t code)
+enum kafka_error action_map_coordinator_error(enum kafka_error code)
 {
     return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }

@@ -19,14 +19,16 @@ void admin_request_init(struct admin_request *r, struct admin_client *client,
     }
 }
 
-void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_str message)
+void admin_request_set_error(struct admin_request *r, enum kafka_error code,
+                             struct wire_str message)
 {
     r->result.code = code;
     err_set(&r->message, "%.*s", message.size > 0 ? (int)message.size : 0,
             message.size > 0 ? message.data : "");
 }
 
-void admin_request_set_result(struct admin_request *r, int16_t code, struct wire_str message)
+void admin_request_set_result(struct admin_request *r, enum kafka_error code,
+                              struct wire_str message)
 {
     r->result_count = r->partition_count;
     if (action_error_takes_priority(code, r->result.code)) {
@@ -34,7 +36,7 @@ void admin_request_set_result(struct admin_request *r, int16_t code, struct wire
     }
 }
 
-void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
+void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_error code,
                                   struct wire_str message)
 {
     const struct action_row *target = &r->plan->rows[row];
@@ -57,7 +59,7 @@ void admin_request_add_row_result(struct admin_request *r, int row, int16_t code
 }
 
 void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                              int16_t code, struct wire_str message)
+                              enum kafka_error code, struct wire_str message)
 {
     int row = action_batch_find(r->plan, r->batch, topic, partition);
     if (row >= 0) {
@@ -83,7 +85,7 @@ static void read_single_result(struct admin_request *r, const void *body)
     list = list.at != NULL ? list : wire_value_field(result, "topics");
     list = list.at != NULL ? list : wire_value_field(result, "responses");
     result = wire_value_count(list) == 1 ? wire_value_item(list, 0) : result;
-    const int16_t *code = wire_value_field(result, "error_code").at;
+    const enum kafka_error *code = wire_value_field(result, "error_code").at;
     const struct wire_str *message = wire_value_field(result, "error_message").at;
     if (code != NULL) {
         admin_request_set_result(r, *code, message != NULL ? *message : WIRE_STR_NULL);
@@ -105,7 +107,8 @@ static void on_response(void *ctx, const struct client_result *from)
     } else {
         /* A failed lookup has a Kafka error code. A transport error gets one, so that it does not
          * hide the results from the other brokers. */
-        int16_t code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
+        enum kafka_error code =
+            from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
         code = from->kafka_error != KAFKA_NONE ? from->kafka_error : code;
         if (action_error_takes_priority(code, r->result.code)) {
             admin_request_set_error(

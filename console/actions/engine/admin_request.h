@@ -72,9 +72,10 @@ void admin_request_init(struct admin_request *r, struct admin_client *client,
 void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
                         int16_t max_version, const void *body);
 /* Records one result that applies to all rows. */
-void admin_request_set_result(struct admin_request *r, int16_t code, struct wire_str message);
+void admin_request_set_result(struct admin_request *r, enum kafka_error code,
+                              struct wire_str message);
 /* Records the result of plan->rows[row]. */
-void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
+void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_error code,
                                   struct wire_str message);
 
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
@@ -85,9 +86,10 @@ void admin_request_free(struct admin_request *r);
 struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
                                             const void *body);
 /* Sets the Kafka error code and message that the action will report. */
-void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_str message);
+void admin_request_set_error(struct admin_request *r, enum kafka_error code,
+                             struct wire_str message);
 /* Records one partition's result. Partitions that were not requested are ignored. */
 void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                              int16_t code, struct wire_str message);
+                              enum kafka_error code, struct wire_str message);
 /* Passes r->result to r->done and releases the request's memory. */
 void admin_request_complete(struct admin_request *r);

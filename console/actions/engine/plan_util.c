@@ -117,7 +117,7 @@ void action_brokers_list(char text[TEXT_MAX], struct action_brokers b)
     }
 }
 
-const char *action_common_advice(int16_t code)
+const char *action_common_advice(enum kafka_error code)
 {
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         return "The topic or partition no longer exists.";
@@ -127,7 +127,7 @@ const char *action_common_advice(int16_t code)
                : "Nothing was changed.";
 }
 
-static const char *controller_advice(int16_t code)
+static const char *controller_advice(enum kafka_error code)
 {
     return code == KAFKA_NOT_CONTROLLER || code == KAFKA_BROKER_NOT_AVAILABLE
                ? "The active controller may be changing. Try again in a few seconds."
@@ -226,7 +226,7 @@ void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64
     }
 }
 
-const char *action_reassign_advice(int16_t code)
+const char *action_reassign_advice(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_INVALID_REPLICA_ASSIGNMENT:
@@ -370,7 +370,7 @@ void action_resource_begin(struct action_plan *plan, int rows)
     plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
 }
 
-const char *action_resource_advice(int16_t code)
+const char *action_resource_advice(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
@@ -410,7 +410,7 @@ bool action_group_fresh(const struct action_spec *spec, const struct model *m, i
            g->offsets_read_ms >= since_ms;
 }
 
-const char *action_elect_advice(int16_t code)
+const char *action_elect_advice(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_PREFERRED_LEADER_NOT_AVAILABLE:

@@ -170,13 +170,13 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_step(void *ctx);
 
-static int16_t marker_error(const struct write_txn_markers_response *r)
+static enum kafka_error marker_error(const struct write_txn_markers_response *r)
 {
     if (r->markers.count != 1 || r->markers.items->topics.count != 1 ||
         r->markers.items->topics.items->partitions.count != 1) {
         return KAFKA_UNKNOWN_SERVER_ERROR;
     }
-    int16_t code = r->markers.items->topics.items->partitions.items->error_code;
+    enum kafka_error code = r->markers.items->topics.items->partitions.items->error_code;
     /* These errors can also follow the append, so the marker may still be committed. */
     return code == KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND || code == KAFKA_NOT_LEADER_OR_FOLLOWER
                ? KAFKA_REQUEST_TIMED_OUT
@@ -190,7 +190,7 @@ static void on_response(void *ctx, const struct client_result *from)
     const struct abort_step *step = row->data;
     int *fence_attempts = r->data;
     const struct init_producer_id_response *fence = from->response;
-    int16_t code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
+    enum kafka_error code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
     if (from->error == ERR_NONE) {
         code = step->topic == NULL ? action_map_coordinator_error(fence->error_code)
                                    : marker_error(from->response);
@@ -281,7 +281,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
     }
 }
 
-static const char *advise(int16_t code)
+static const char *advise(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:

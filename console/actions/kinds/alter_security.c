@@ -760,7 +760,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return matching == a->plan.row_count;
 }
 
-static const char *advice(int16_t code)
+static const char *advice(enum kafka_error code)
 {
     return code == KAFKA_CLUSTER_AUTHORIZATION_FAILED
                ? "Users and ACLs require Alter on the cluster, and quotas require AlterConfigs."

@@ -157,7 +157,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              text_plural(a->plan.change_count));
 }
 
-static const char *error_advice(int16_t code)
+static const char *error_advice(enum kafka_error code)
 {
     if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED || code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
         return "Changing throttles requires the ALTER_CONFIGS permission.";

@@ -26,7 +26,7 @@ bool committed_offsets_any(const struct action_plan *plan,
 }
 
 static void add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                       int16_t code)
+                       enum kafka_error code)
 {
     admin_request_add_result(r, topic, partition, action_map_coordinator_error(code), wire_str(""));
 }

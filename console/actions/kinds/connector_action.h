@@ -104,4 +104,4 @@ enum err connector_undo(struct action_spec *spec, struct err_text *text);
     .awaited_node = "Kafka Connect", .extra_timeout_ms = ADMIN_TIMEOUT_MS,                         \
     .row = connector_format_row, .send = connector_send, .advance = connector_advance,             \
     .verify = connector_verify, .state_label = "connector", .failed = "The change failed",         \
-    .advice = connector_advice
+    .rest_advice = connector_advice

@@ -118,7 +118,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return a->result == ACTION_DONE;
 }
 
-static const char *advise(int16_t code)
+static const char *advise(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_GROUP_AUTHORIZATION_FAILED:

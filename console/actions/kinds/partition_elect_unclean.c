@@ -367,7 +367,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return online == a->plan.change_count;
 }
 
-static const char *advise(int16_t code)
+static const char *advise(enum kafka_error code)
 {
     return code == KAFKA_INVALID_REPLICA_ASSIGNMENT
                ? "The replicas cannot be reordered. Stop the brokers that must not lead, and retry."

@@ -270,7 +270,7 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     }
 }
 
-static const char *advice(int16_t code)
+static const char *advice(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_INVALID_REPLICA_ASSIGNMENT:

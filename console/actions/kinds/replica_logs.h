@@ -8,7 +8,7 @@
 struct replica_log {
     int32_t broker;
     bool is_live;
-    int16_t error; /* Why a live broker did not report the end offset, as a Kafka code. */
+    enum kafka_error error; /* Why a live broker did not report the end offset, as a Kafka code. */
     int64_t end_offset;
     int64_t high_watermark;
     int32_t last_epoch; /* Of the last record. Reading it takes the Read right on the topic. */

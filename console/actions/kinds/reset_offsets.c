@@ -704,9 +704,9 @@ static void on_probe(void *ctx, const struct client_result *from)
     struct admin_request *r = ctx;
     struct sender *sender = r->data;
     const struct describe_groups_response *response = from->response;
-    int16_t code = response != NULL && response->groups.count > 0
-                       ? response->groups.items[0].error_code
-                       : from->kafka_error;
+    enum kafka_error code = response != NULL && response->groups.count > 0
+                                ? response->groups.items[0].error_code
+                                : from->kafka_error;
     if ((code == KAFKA_COORDINATOR_NOT_AVAILABLE || code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
          code == KAFKA_NOT_COORDINATOR) &&
         ++sender->attempts < ADMIN_TIMEOUT_MS / COORDINATOR_RETRY_MS) {
@@ -747,7 +747,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              text_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
 }
 
-const char *reset_offsets_advice(int16_t code)
+const char *reset_offsets_advice(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_UNKNOWN_MEMBER_ID:

@@ -31,7 +31,7 @@ enum err reset_offsets_check_scope(struct action_spec *spec, const struct model 
 void reset_offsets_add_total(struct action_plan *plan);
 void reset_offsets_format_row(const struct action_row *r, char out[TEXT_MAX]);
 bool reset_offsets_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
-const char *reset_offsets_advice(int16_t code);
+const char *reset_offsets_advice(enum kafka_error code);
 
 #define RESET_OFFSETS_OPS                                                                          \
     .data_size = sizeof(struct reset), .confirm_hint = "y: reset",                                 \

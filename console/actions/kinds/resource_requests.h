@@ -19,7 +19,7 @@ struct resource_change {
 };
 
 struct resource_result {
-    int16_t code;
+    enum kafka_error code;
     struct wire_str message;
 };
 

@@ -310,7 +310,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              row->from_text, TEXT_SAFE(row->topic), (int)range_of(a)->broker);
 }
 
-static const char *advise(int16_t code)
+static const char *advise(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:

@@ -50,7 +50,7 @@ void token_lookup_query(struct action_query *q, const struct action_spec *spec,
                       id != NULL ? &tokens_request_all : &none, read_listing, lookup);
 }
 
-const char *token_lookup_advice(int16_t code)
+const char *token_lookup_advice(enum kafka_error code)
 {
     const char *explanation = tokens_explain_error(code);
     return explanation != NULL ? explanation : action_resource_advice(code);

@@ -29,7 +29,7 @@ struct token_lookup {
 enum err token_lookup_parse(struct action_spec *spec, struct err_text *text);
 void token_lookup_query(struct action_query *q, const struct action_spec *spec,
                         const struct model *m);
-const char *token_lookup_advice(int16_t code);
+const char *token_lookup_advice(enum kafka_error code);
 
 /* Begins a plan with one row that changes the queried token to `to`, which is NULL for a removal.
  * Returns the token, or NULL with an error in `text`. */

@@ -295,7 +295,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return matching == a->plan.row_count;
 }
 
-static const char *advise(int16_t code)
+static const char *advise(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:

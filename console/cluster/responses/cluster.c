@@ -6,7 +6,7 @@
 #include "console/model/text_format.h"
 #include "console/model/tiering.h"
 
-bool is_authorization_error(int16_t error_code)
+bool is_authorization_error(enum kafka_error error_code)
 {
     return error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
            error_code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
@@ -15,7 +15,7 @@ bool is_authorization_error(int16_t error_code)
 }
 
 void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
-                       int16_t error_code, int64_t now_ms)
+                       enum kafka_error error_code, int64_t now_ms)
 {
     struct model_part *p = &draft->parts[part];
     ASSERT(!draft->frozen && part < MODEL_PART_COUNT);
@@ -473,7 +473,7 @@ void apply_controllers(struct model *draft, const struct describe_cluster_respon
         "connected to a controller, which has no topic data; use -b with a broker";
 }
 
-static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
+static int64_t offset_or_sentinel(enum kafka_error error_code, int64_t offset)
 {
     if (error_code == KAFKA_NONE && offset >= 0) {
         return offset;
@@ -636,11 +636,11 @@ void apply_features(struct model *draft, const struct api_versions_response *r, 
 
 void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)
 {
-    int16_t error = r->error_code;
+    enum kafka_error error = r->error_code;
     if (error == KAFKA_NONE) {
         bool any = r->topics.count > 0 && r->topics.items[0].partitions.count > 0;
-        error = any ? r->topics.items[0].partitions.items[0].error_code
-                    : (int16_t)KAFKA_UNKNOWN_SERVER_ERROR;
+        error =
+            any ? r->topics.items[0].partitions.items[0].error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     }
     if (error == KAFKA_NONE) {
         read_quorum(draft, &r->topics.items[0].partitions.items[0]);

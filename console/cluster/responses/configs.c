@@ -22,7 +22,7 @@ static int64_t parse_number(struct wire_str text)
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(from, r->results) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, from->resource_name);
@@ -280,7 +280,7 @@ void apply_inherited_configs(struct model *draft, const struct describe_configs_
 void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
                        int64_t now_ms)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(from, r->results) {
         read_resource(draft, from, now_ms);
         error = from->error_code != KAFKA_NONE ? from->error_code : error;

@@ -94,7 +94,7 @@ static struct model_group *group_named(const struct model *draft, struct wire_st
 }
 
 static void set_error(struct model *draft, struct model_group *g, const char *what,
-                      int16_t error_code)
+                      enum kafka_error error_code)
 {
     g->error =
         arena_printf(&draft->arena, "%s %s: %s", what, g->group, kafka_error_name(error_code));
@@ -298,7 +298,7 @@ static void read_members(struct model *draft, struct model_group *g,
 }
 
 struct model_group *group_update_begin(struct model *draft, const char *api, struct wire_str name,
-                                       int16_t error_code, int64_t now_ms)
+                                       enum kafka_error error_code, int64_t now_ms)
 {
     struct model_group *g = group_named(draft, name);
     if (g != NULL && error_code != KAFKA_NONE) {
@@ -419,7 +419,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
     }
 }
 
-static int64_t committed_of(int16_t error_code, int64_t offset)
+static int64_t committed_of(enum kafka_error error_code, int64_t offset)
 {
     if (error_code != KAFKA_NONE) {
         return is_authorization_error(error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
@@ -448,7 +448,7 @@ static void read_committed(struct model *draft, struct model_group *g,
 /* Records the outcome of reading a group's offsets. Returns the group, or NULL if it is unknown or
  * the response has an error. */
 static struct model_group *begin_offsets_update(struct model *draft, const char *api,
-                                                struct wire_str name, int16_t error_code,
+                                                struct wire_str name, enum kafka_error error_code,
                                                 int64_t now_ms)
 {
     struct model_group *g = group_named(draft, name);

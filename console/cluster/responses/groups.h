@@ -10,7 +10,7 @@ enum { GROUP_PARTITION_BYTES = sizeof(struct model_assigned) + sizeof(struct mod
 /* Records the outcome of describing a group with `api`, and forgets its members. Returns the group,
  * or NULL if it is unknown or the response has an error. */
 struct model_group *group_update_begin(struct model *draft, const char *api, struct wire_str name,
-                                       int16_t error_code, int64_t now_ms);
+                                       enum kafka_error error_code, int64_t now_ms);
 /* Estimates the memory for one group of a response, whose schema is `message`. */
 size_t group_update_estimate(const struct wire_message *message, const void *response,
                              int32_t index);

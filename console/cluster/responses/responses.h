@@ -11,12 +11,12 @@
 #include "console/model/model.h"
 
 /* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */
-bool is_authorization_error(int16_t error_code);
+bool is_authorization_error(enum kafka_error error_code);
 
 /* Records whether one category of cluster data (metadata, offsets, groups, ...) was fetched
  * successfully. `what` is the API name to use in the error message. */
 void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
-                       int16_t error_code, int64_t now_ms);
+                       enum kafka_error error_code, int64_t now_ms);
 
 /* Updates the brokers, topics and partitions from a Metadata response (v7+). Existing partitions
  * keep their last known offsets. */

@@ -43,7 +43,7 @@ tokens_find(const struct describe_delegation_token_response *response, const cha
                       wire_str_is(token->token_id, id));
 }
 
-const char *tokens_explain_error(int16_t code)
+const char *tokens_explain_error(enum kafka_error code)
 {
     switch (code) {
     case KAFKA_DELEGATION_TOKEN_AUTH_DISABLED:
@@ -66,7 +66,7 @@ const char *tokens_explain_error(int16_t code)
     }
 }
 
-void tokens_describe_absence(int16_t code, const char *id, struct err_text *text)
+void tokens_describe_absence(enum kafka_error code, const char *id, struct err_text *text)
 {
     const char *explanation = tokens_explain_error(code);
     if (code == KAFKA_NONE) {

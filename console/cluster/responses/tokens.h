@@ -17,6 +17,6 @@ struct model_token tokens_read(struct arena *arena,
 const struct describe_delegation_token_response_token *
 tokens_find(const struct describe_delegation_token_response *response, const char *id);
 /* Returns a static sentence with the cause and the remedy of a token API's error, or NULL. */
-const char *tokens_explain_error(int16_t code);
+const char *tokens_explain_error(enum kafka_error code);
 /* Says why a listing that had the error `code`, or none, does not contain the token `id`. */
-void tokens_describe_absence(int16_t code, const char *id, struct err_text *text);
+void tokens_describe_absence(enum kafka_error code, const char *id, struct err_text *text);

@@ -100,7 +100,7 @@ void transaction_scan_add_producers(struct transaction_scan *s,
     FOR_EACH_ITEM(t, r->topics) {
         const char *topic = wire_str_dup(&s->arena, t->name);
         for (int32_t j = 0; j < t->partitions.count; j++) {
-            int16_t error_code = t->partitions.items[j].error_code;
+            enum kafka_error error_code = t->partitions.items[j].error_code;
             s->denied += !repeated && error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
             if (error_code == KAFKA_NONE) {
                 add_open_transactions(s, topic, &t->partitions.items[j], repeated);

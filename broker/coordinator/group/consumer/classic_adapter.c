@@ -6,8 +6,9 @@
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
 #include "broker/coordinator/group/consumer/migration.h"
 
-static int16_t check_join(const struct modern_group *group,
-                          const struct join_group_request *request, struct modern_member **member)
+static enum kafka_error check_join(const struct modern_group *group,
+                                   const struct join_group_request *request,
+                                   struct modern_member **member)
 {
     const struct consumer_groups_config *config = &group->service->config.consumer;
     bool shared = ARRAY_ANY(protocol, request->protocols.items, request->protocols.count,
@@ -16,7 +17,7 @@ static int16_t check_join(const struct modern_group *group,
         (!config->allows_upgrade && !config->allows_downgrade)) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    int16_t error =
+    enum kafka_error error =
         modern_member_identify(group, request->member_id, request->group_instance_id, member);
     if (*member == NULL && (int64_t)HASH_COUNT(group->members) >= config->max_size) {
         return KAFKA_GROUP_MAX_SIZE_REACHED;
@@ -63,8 +64,8 @@ static void downgrade_after_replacement(struct modern_group *group, struct coord
     }
 }
 
-static int16_t join(struct modern_group *group, struct coordinator_call *call,
-                    struct modern_member *member, const char *id)
+static enum kafka_error join(struct modern_group *group, struct coordinator_call *call,
+                             struct modern_member *member, const char *id)
 {
     const struct join_group_request *request = call->request;
     const char *replaced_id = member != NULL && strcmp(member->id, id) != 0
@@ -76,8 +77,8 @@ static int16_t join(struct modern_group *group, struct coordinator_call *call,
                                       call->arena, &metadata, &owned)) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    int16_t error = consumer_member_store(group->base->shard, request->group_id, call->account, id,
-                                          &metadata, &member);
+    enum kafka_error error = consumer_member_store(group->base->shard, request->group_id,
+                                                   call->account, id, &metadata, &member);
     if (error == KAFKA_NONE) {
         error = modern_group_update_target(group, call->client);
     }
@@ -99,7 +100,7 @@ static int16_t join(struct modern_group *group, struct coordinator_call *call,
     return KAFKA_NONE;
 }
 
-static void fail_join(struct coordinator_call *call, int16_t error)
+static void fail_join(struct coordinator_call *call, enum kafka_error error)
 {
     group_fill_join_error(call, error, "");
 }
@@ -110,7 +111,7 @@ void consumer_group_classic_join(struct modern_group *group, struct coordinator_
     struct coordinator_shard *shard = &group->base->shard->base;
     struct modern_member *member = NULL;
     const char *id = consumer_member_id_for(group->service, call, request->member_id);
-    int16_t error = check_join(group, request, &member);
+    enum kafka_error error = check_join(group, request, &member);
     if (error == KAFKA_NONE) {
         bool needs_id = call->api_version >= 4 && request->member_id.size <= 0 &&
                         request->group_instance_id.size < 0;
@@ -122,9 +123,9 @@ void consumer_group_classic_join(struct modern_group *group, struct coordinator_
     coordinator_respond(call, shard, fail_join);
 }
 
-static int16_t check_member(const struct modern_group *group, struct wire_str member_id,
-                            struct wire_str instance_id, int32_t generation,
-                            struct modern_member **member)
+static enum kafka_error check_member(const struct modern_group *group, struct wire_str member_id,
+                                     struct wire_str instance_id, int32_t generation,
+                                     struct modern_member **member)
 {
     RETURN_IF_ERROR(modern_member_identify(group, member_id, instance_id, member));
     if (!(*member)->profile.is_classic) {
@@ -133,7 +134,7 @@ static int16_t check_member(const struct modern_group *group, struct wire_str me
     return generation == (*member)->current.epoch ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
 }
 
-static int16_t request_rejoin(struct modern_member *member)
+static enum kafka_error request_rejoin(struct modern_member *member)
 {
     if (member->rebalance.shard == NULL) {
         modern_member_start_rebalance_timer(member);
@@ -141,7 +142,7 @@ static int16_t request_rejoin(struct modern_member *member)
     return KAFKA_REBALANCE_IN_PROGRESS;
 }
 
-static int16_t sync_member(struct modern_member *member, struct coordinator_call *call)
+static enum kafka_error sync_member(struct modern_member *member, struct coordinator_call *call)
 {
     const struct sync_group_request *request = call->request;
     struct sync_group_response *response = call->response;
@@ -167,8 +168,8 @@ void consumer_group_classic_sync(struct modern_group *group, struct coordinator_
 {
     const struct sync_group_request *request = call->request;
     struct modern_member *member;
-    int16_t error = check_member(group, request->member_id, request->group_instance_id,
-                                 request->generation_id, &member);
+    enum kafka_error error = check_member(group, request->member_id, request->group_instance_id,
+                                          request->generation_id, &member);
     if (error == KAFKA_NONE) {
         error = sync_member(member, call);
     }
@@ -178,7 +179,7 @@ void consumer_group_classic_sync(struct modern_group *group, struct coordinator_
     coordinator_respond(call, &group->base->shard->base, group_fill_sync_error);
 }
 
-static int16_t heartbeat(struct modern_member *member, struct coordinator_call *call)
+static enum kafka_error heartbeat(struct modern_member *member, struct coordinator_call *call)
 {
     struct modern_group *group = member->group;
     modern_member_renew_session(member);
@@ -199,19 +200,20 @@ void consumer_group_classic_heartbeat(struct modern_group *group, struct coordin
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
     struct modern_member *member;
-    int16_t error = check_member(group, request->member_id, request->group_instance_id,
-                                 request->generation_id, &member);
+    enum kafka_error error = check_member(group, request->member_id, request->group_instance_id,
+                                          request->generation_id, &member);
     response->error_code = error != KAFKA_NONE ? error : heartbeat(member, call);
     coordinator_call_await(call, &group->base->shard->base, &response->error_code);
     coordinator_call_done(call);
 }
 
 /* An administrator can remove a member of either protocol, and a static one by its instance ID. */
-static int16_t select_leaving(const struct modern_group *group, struct wire_str member_id,
-                              struct wire_str instance_id, struct modern_member_set *leaving)
+static enum kafka_error select_leaving(const struct modern_group *group, struct wire_str member_id,
+                                       struct wire_str instance_id,
+                                       struct modern_member_set *leaving)
 {
     struct modern_member *member;
-    int16_t error = modern_member_identify(group, member_id, instance_id, &member);
+    enum kafka_error error = modern_member_identify(group, member_id, instance_id, &member);
     if (member == NULL || (error != KAFKA_NONE && member_id.size > 0)) {
         return error;
     }

@@ -24,8 +24,9 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
 
 /* A commit can race with a heartbeat that raises the member epoch. An older epoch is therefore
  * valid for a partition that the member has held ever since (KIP-1251). */
-static int16_t check_commit_partition(struct group *base, const struct committer *committer,
-                                      const struct uuid *topic_id, int32_t partition)
+static enum kafka_error check_commit_partition(struct group *base,
+                                               const struct committer *committer,
+                                               const struct uuid *topic_id, int32_t partition)
 {
     const struct modern_member *member = modern_member_find(base->membership, committer->member_id);
     if (member == NULL || committer->generation == member->current.epoch) {
@@ -37,7 +38,7 @@ static int16_t check_commit_partition(struct group *base, const struct committer
                : modern_wrong_epoch_error(member);
 }
 
-static void free_group(struct modern_group *base, int16_t error)
+static void free_group(struct modern_group *base, enum kafka_error error)
 {
     struct consumer_group *group = consumer_group_of(base);
     (void)error; /* A consumer group delays no requests. */

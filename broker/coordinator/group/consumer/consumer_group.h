@@ -73,9 +73,10 @@ member_metadata consumer_metadata_for(const struct modern_member *member,
 const char *consumer_member_id_for(struct groups *service, struct coordinator_call *call,
                                    struct wire_str requested);
 /* Like modern_member_store. */
-int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                              struct memory_account *account, const char *member_id,
-                              const member_metadata *metadata, struct modern_member **member);
+enum kafka_error consumer_member_store(struct group_shard *shard, struct wire_str group_id,
+                                       struct memory_account *account, const char *member_id,
+                                       const member_metadata *metadata,
+                                       struct modern_member **member);
 /* Functions of consumer_protocol. */
 struct member_profile consumer_profile_of(const void *metadata);
 void consumer_normalize_metadata(void *metadata);
@@ -88,11 +89,11 @@ void consumer_write_removal(struct modern_batch *batch, const struct modern_memb
 /* Decides whether a heartbeat must first resolve `pattern`, which it is about to subscribe to. If
  * so, it sets *waits, and runs the heartbeat again later. `member` may be NULL. The error is
  * INVALID_REGULAR_EXPRESSION, with a *message. Uses the call's `state` and `cancel`. */
-int16_t consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
-                               const struct modern_member *member, struct wire_str pattern,
-                               bool *waits, const char **message);
+enum kafka_error consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
+                                        const struct modern_member *member, struct wire_str pattern,
+                                        bool *waits, const char **message);
 /* Stores the topics that the call has resolved for the member's pattern, if there are any. */
-int16_t consumer_regex_store(struct modern_member *member, struct coordinator_call *call);
+enum kafka_error consumer_regex_store(struct modern_member *member, struct coordinator_call *call);
 /* Lets the group's next heartbeat resolve its pattern. Call this before completing a heartbeat. */
 void consumer_regex_finish(struct coordinator_call *call);
 

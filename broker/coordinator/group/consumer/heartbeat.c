@@ -40,7 +40,7 @@ static const char *find_malformed_field(const struct consumer_group_heartbeat_re
     return NULL;
 }
 
-static int16_t check_request(struct heartbeat *h)
+static enum kafka_error check_request(struct heartbeat *h)
 {
     h->base.message = consumer_protocol_disabled_reason(h->service);
     if (h->base.message != NULL) {
@@ -70,7 +70,7 @@ static int16_t check_request(struct heartbeat *h)
     return modern_heartbeat_reject(&h->base, KAFKA_UNSUPPORTED_ASSIGNOR, message);
 }
 
-static int16_t store_member(struct heartbeat *h)
+static enum kafka_error store_member(struct heartbeat *h)
 {
     const struct consumer_group_heartbeat_request *r = h->request;
     member_metadata m = consumer_metadata_for(h->base.member, h->base.call);
@@ -110,7 +110,7 @@ static void fill_response(struct heartbeat *h, bool assignment_changed)
     }
 }
 
-static int16_t advance(struct heartbeat *h)
+static enum kafka_error advance(struct heartbeat *h)
 {
     struct modern_member *member = h->base.member;
     bool changed = false;
@@ -125,28 +125,29 @@ static int16_t advance(struct heartbeat *h)
     return consumer_regex_store(member, h->base.call);
 }
 
-static int16_t prepare_regex(struct heartbeat *h)
+static enum kafka_error prepare_regex(struct heartbeat *h)
 {
     struct wire_str pattern = modern_field_updated(
         h->base.member != NULL ? consumer_metadata(h->base.member)->subscribed_topic_regex
                                : WIRE_STR_NULL,
         h->request->subscribed_topic_regex);
-    int16_t error = consumer_regex_prepare(h->base.shard, h->base.call, h->base.member, pattern,
-                                           &h->waits, &h->base.message);
+    enum kafka_error error = consumer_regex_prepare(h->base.shard, h->base.call, h->base.member,
+                                                    pattern, &h->waits, &h->base.message);
     if (h->waits && h->base.member != NULL && h->request->member_epoch != EPOCH_JOIN) {
         modern_member_renew_session(h->base.member);
     }
     return error;
 }
 
-static int16_t upgrade_group(struct heartbeat *h, const struct consumer_group_heartbeat_request *r)
+static enum kafka_error upgrade_group(struct heartbeat *h,
+                                      const struct consumer_group_heartbeat_request *r)
 {
     RETURN_IF_ERROR(consumer_group_upgrade(h->base.shard, r->group_id, h->base.call->account,
                                            &h->base.message));
     return modern_heartbeat_identify(&h->base);
 }
 
-static int16_t execute(struct heartbeat *h)
+static enum kafka_error execute(struct heartbeat *h)
 {
     const struct consumer_group_heartbeat_request *r = h->request;
     RETURN_IF_ERROR(modern_heartbeat_identify(&h->base));
@@ -155,7 +156,7 @@ static int16_t execute(struct heartbeat *h)
         h->response->member_epoch = r->member_epoch;
         return modern_heartbeat_leave(&h->base);
     }
-    int16_t error = prepare_regex(h);
+    enum kafka_error error = prepare_regex(h);
     if (h->waits) {
         return KAFKA_NONE;
     }
@@ -185,7 +186,7 @@ void consumer_group_heartbeat(struct groups *service, struct coordinator_call *c
                           .service = service,
                           .request = request,
                           .response = call->response};
-    int16_t error = check_request(&h);
+    enum kafka_error error = check_request(&h);
     if (error == KAFKA_NONE) {
         h.base.shard = groups_find_shard(service, h.request->group_id, &error);
     }

@@ -152,9 +152,10 @@ static enum member_change compare(const struct modern_group *group, const struct
     return is_equal ? MEMBER_UNCHANGED : MEMBER_CHANGED;
 }
 
-int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                              struct memory_account *account, const char *member_id,
-                              const member_metadata *metadata, struct modern_member **member)
+enum kafka_error consumer_member_store(struct group_shard *shard, struct wire_str group_id,
+                                       struct memory_account *account, const char *member_id,
+                                       const member_metadata *metadata,
+                                       struct modern_member **member)
 {
     /* Blank values stand in for a group that only the replay will create. */
     struct consumer_group blank = {.base.service = shard->service};

@@ -151,8 +151,8 @@ static bool has_complete_assignment(const struct classic_group *group)
                                                      node, member->assignment_size <= 0) == NULL;
 }
 
-int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
-                               struct memory_account *account, const char **message)
+enum kafka_error consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
+                                        struct memory_account *account, const char **message)
 {
     const struct classic_group *classic = classic_group_find(shard, group_id);
     if (classic == NULL) {
@@ -174,7 +174,7 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
         return *message != NULL ? KAFKA_GROUP_ID_NOT_FOUND : GROUP_NO_MEMORY_FOR_MEMBER;
     }
     batch.records.account = classic->base->membership_charge.owned.account;
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     struct modern_group *group = consumer_group_find(shard, group_id);
     if (group == NULL) {
         return error;

@@ -16,8 +16,8 @@ struct modern_member_set;
  * deletes the membership of an empty one. If the group cannot be converted, returns
  * GROUP_ID_NOT_FOUND, as Kafka does, and sets *message to a static explanation. If
  * `account` has no memory for the conversion, returns GROUP_NO_MEMORY_FOR_MEMBER. */
-int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
-                               struct memory_account *account, const char **message);
+enum kafka_error consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
+                                        struct memory_account *account, const char **message);
 /* Converts the group to a classic one without the members in `leaving`, if all others are classic
  * members and the policy allows it. Returns true if it did, which frees `group`. If `departed_id`
  * is not NULL, the classic group rebalances as if that member had just left it. */

@@ -136,15 +136,16 @@ static bool has_result(const struct resolution *r, struct wire_str pattern)
     return r != NULL && r->result != NULL && wire_str_equal(r->result->pattern, pattern);
 }
 
-static int16_t reject(struct coordinator_call *call, const char *failure, const char **message)
+static enum kafka_error reject(struct coordinator_call *call, const char *failure,
+                               const char **message)
 {
     *message = arena_printf(call->arena, "the subscription %s", failure);
     return KAFKA_INVALID_REGULAR_EXPRESSION;
 }
 
-int16_t consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
-                               const struct modern_member *member, struct wire_str pattern,
-                               bool *waits, const char **message)
+enum kafka_error consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
+                                        const struct modern_member *member, struct wire_str pattern,
+                                        bool *waits, const char **message)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     struct groups *service = shard->service;
@@ -185,7 +186,7 @@ static bool admit_matches(struct modern_group *group, const struct resolved_rege
                                           modern_index_bytes(group->topics, topics));
 }
 
-int16_t consumer_regex_store(struct modern_member *member, struct coordinator_call *call)
+enum kafka_error consumer_regex_store(struct modern_member *member, struct coordinator_call *call)
 {
     struct modern_group *group = member->group;
     struct resolution *r = call->state;

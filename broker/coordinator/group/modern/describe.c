@@ -59,7 +59,7 @@ struct description {
     size_t next_member;
 };
 
-static int16_t deny(struct wire_str *message)
+static enum kafka_error deny(struct wire_str *message)
 {
     *message =
         wire_str("describing this group requires the Describe permission on all of its topics");
@@ -91,8 +91,8 @@ static void begin_group(struct description *d, struct coordinator_call *call,
     d->describer->fill_group(call, out, group);
 }
 
-static int16_t describe_members(struct description *d, struct coordinator_call *call,
-                                const struct modern_group *group, struct wire_str *message)
+static enum kafka_error describe_members(struct description *d, struct coordinator_call *call,
+                                         const struct modern_group *group, struct wire_str *message)
 {
     struct arena *arena = call->arena;
     /* A group whose description is smaller than this is always described within one turn. */
@@ -114,15 +114,15 @@ static int16_t describe_members(struct description *d, struct coordinator_call *
     return KAFKA_NONE;
 }
 
-static int16_t describe_group(struct description *d, struct coordinator_call *call,
-                              struct wire_str id, struct wire_str *message)
+static enum kafka_error describe_group(struct description *d, struct coordinator_call *call,
+                                       struct wire_str id, struct wire_str *message)
 {
     const struct modern_protocol *protocol = d->describer->protocol;
     *message = wire_str(d->describer->disabled_reason(d->loop.service));
     if (message->size >= 0) {
         return KAFKA_UNSUPPORTED_VERSION;
     }
-    int16_t error;
+    enum kafka_error error;
     struct group_shard *shard = groups_find_shard_strict(d->loop.service, id, &error);
     if (shard == NULL) {
         return error;
@@ -154,7 +154,7 @@ static bool describe_entry(struct coordinator_call *call)
     struct description *d = call->state;
     struct wire_str message;
     struct wire_str id = wire_value_name(wire_value_item(d->group_ids, d->loop.index));
-    int16_t error = describe_group(d, call, id, &message);
+    enum kafka_error error = describe_group(d, call, id, &message);
     if (error == KAFKA_NONE && d->next_member < d->member_count) {
         return false;
     }
@@ -163,7 +163,7 @@ static bool describe_entry(struct coordinator_call *call)
     if (error != KAFKA_NONE) {
         wire_struct_defaults(out.type, out.at);
     }
-    COMMON_FIELD(int16_t, out, "error_code") = error;
+    COMMON_FIELD(enum kafka_error, out, "error_code") = error;
     COMMON_FIELD(struct wire_str, out, "error_message") = message;
     COMMON_FIELD(struct wire_str, out, "group_id") = id;
     COMMON_FIELD(int32_t, out, "authorized_operations") =

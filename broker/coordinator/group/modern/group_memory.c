@@ -73,8 +73,9 @@ int64_t modern_index_bytes(const struct multiset *index, struct name_list names)
     return bytes + (index == NULL && bytes > 0 ? MEMORY_HASH_TABLE_BYTES : 0);
 }
 
-int16_t modern_admit_member(const struct modern_batch *batch, const struct modern_member *old,
-                            const struct member_update *update)
+enum kafka_error modern_admit_member(const struct modern_batch *batch,
+                                     const struct modern_member *old,
+                                     const struct member_update *update)
 {
     const struct modern_protocol *protocol = batch->protocol;
     struct group_shard *shard = group_shard_of(batch->records.shard);

@@ -4,7 +4,8 @@
 
 enum { JOB_POLL_INTERVAL_MS = 500 };
 
-int16_t modern_heartbeat_reject(struct modern_heartbeat *h, int16_t error, const char *message)
+enum kafka_error modern_heartbeat_reject(struct modern_heartbeat *h, enum kafka_error error,
+                                         const char *message)
 {
     h->message = message;
     return error;
@@ -16,7 +17,7 @@ bool modern_field_is_blank(struct wire_str text)
 }
 
 /* Sets h->member to the member that the sender continues or replaces, or to NULL for a new one. */
-static int16_t admit(struct modern_heartbeat *h, const struct modern_group *group)
+static enum kafka_error admit(struct modern_heartbeat *h, const struct modern_group *group)
 {
     struct modern_member *same_id = modern_member_find(group, h->member_id);
     struct modern_member *same_instance = modern_member_find_static(group, h->instance_id);
@@ -43,7 +44,7 @@ static int16_t admit(struct modern_heartbeat *h, const struct modern_group *grou
                                  "the member id and the instance id belong to different members");
 }
 
-static int16_t identify(struct modern_heartbeat *h, const struct modern_group *group)
+static enum kafka_error identify(struct modern_heartbeat *h, const struct modern_group *group)
 {
     if (group == NULL) {
         return modern_heartbeat_reject(
@@ -52,7 +53,8 @@ static int16_t identify(struct modern_heartbeat *h, const struct modern_group *g
                          "the group does not exist, or does not use the %s protocol",
                          h->protocol->type.name));
     }
-    int16_t error = modern_member_identify(group, h->member_id, h->instance_id, &h->member);
+    enum kafka_error error =
+        modern_member_identify(group, h->member_id, h->instance_id, &h->member);
     if (error != KAFKA_NONE) {
         return modern_heartbeat_reject(
             h, error,
@@ -77,7 +79,7 @@ static int16_t identify(struct modern_heartbeat *h, const struct modern_group *g
 
 /* A static member's partitions stay reserved until its session expires. Its successor has another
  * member ID, so their assignment epochs no longer fence anything. */
-static int16_t leave_temporarily(struct modern_member *member)
+static enum kafka_error leave_temporarily(struct modern_member *member)
 {
     struct current_assignment next = {.epoch = EPOCH_STATIC_LEAVE,
                                       .previous_epoch = member->current.previous_epoch,
@@ -88,7 +90,7 @@ static int16_t leave_temporarily(struct modern_member *member)
     struct modern_batch batch = modern_batch_of(member->group);
     modern_write_current(&batch, member->id, &next);
     current_assignment_free(&next);
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE) {
         coordinator_timer_cancel(&member->rebalance);
     }
@@ -100,13 +102,13 @@ struct wire_str modern_field_updated(struct wire_str stored, struct wire_str sen
     return sent.size >= 0 ? sent : stored;
 }
 
-int16_t modern_heartbeat_identify(struct modern_heartbeat *h)
+enum kafka_error modern_heartbeat_identify(struct modern_heartbeat *h)
 {
     const struct modern_group *group = modern_group_find(h->protocol, h->shard, h->group_id);
     return h->member_epoch == EPOCH_JOIN ? admit(h, group) : identify(h, group);
 }
 
-int16_t modern_heartbeat_leave(struct modern_heartbeat *h)
+enum kafka_error modern_heartbeat_leave(struct modern_heartbeat *h)
 {
     return h->member_epoch == EPOCH_LEAVE ? modern_member_remove(h->member, "left the group")
                                           : leave_temporarily(h->member);
@@ -121,21 +123,21 @@ struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const str
 }
 
 /* Turns the response into an error response, and returns it. */
-static struct wire_value reset_response(struct coordinator_call *call, int16_t error)
+static struct wire_value reset_response(struct coordinator_call *call, enum kafka_error error)
 {
     const struct wire_message *schema = wire_api_of(call->api_key)->response;
     struct wire_value response = wire_value_of(schema, call->api_version, call->response);
     wire_defaults(schema, call->response);
-    *(int16_t *)wire_value_field(response, "error_code").at = error;
+    *(enum kafka_error *)wire_value_field(response, "error_code").at = error;
     return response;
 }
 
-static void fail(struct coordinator_call *call, int16_t error)
+static void fail(struct coordinator_call *call, enum kafka_error error)
 {
     reset_response(call, error);
 }
 
-void modern_heartbeat_respond(const struct modern_heartbeat *h, int16_t error)
+void modern_heartbeat_respond(const struct modern_heartbeat *h, enum kafka_error error)
 {
     if (error != KAFKA_NONE) {
         bool lacks_memory =

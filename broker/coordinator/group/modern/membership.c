@@ -30,8 +30,8 @@ static void write_member(struct modern_batch *batch, const struct modern_member 
     }
 }
 
-int16_t modern_member_store(struct modern_batch *batch, const struct member_update *update,
-                            struct modern_member **member)
+enum kafka_error modern_member_store(struct modern_batch *batch, const struct member_update *update,
+                                     struct modern_member **member)
 {
     const struct modern_protocol *protocol = batch->protocol;
     struct group_shard *shard = group_shard_of(batch->records.shard);
@@ -49,7 +49,7 @@ int16_t modern_member_store(struct modern_batch *batch, const struct member_upda
     int32_t plan_slot = old != NULL ? old->plan_slot : 0;
 
     if (is_new || change != MEMBER_UNCHANGED) {
-        int16_t refusal = modern_admit_member(batch, old, update);
+        enum kafka_error refusal = modern_admit_member(batch, old, update);
         if (refusal != KAFKA_NONE) {
             coordinator_batch_discard(&batch->records);
             return refusal;
@@ -77,7 +77,8 @@ int16_t modern_member_store(struct modern_batch *batch, const struct member_upda
     return modern_group_check_topics(group, raises_epoch);
 }
 
-static int16_t remove_members(struct modern_group *group, const struct modern_member_set *leaving)
+static enum kafka_error remove_members(struct modern_group *group,
+                                       const struct modern_member_set *leaving)
 {
     struct modern_batch batch = modern_batch_of(group);
     for (size_t i = 0; i < leaving->count; i++) {
@@ -91,7 +92,7 @@ static int16_t remove_members(struct modern_group *group, const struct modern_me
         /* The next member need not wait for the assignment interval. */
         modern_write_assignment_epoch(&batch, group->epoch + 1, 0);
     }
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE) {
         (void)modern_group_check_topics(group, true); /* The next heartbeat retries a failure. */
     }
@@ -113,8 +114,9 @@ void modern_member_set_free(struct modern_member_set *set)
     mem_free(set->members);
 }
 
-int16_t modern_group_remove_members(struct modern_group *group,
-                                    const struct modern_member_set *leaving, const char *reason)
+enum kafka_error modern_group_remove_members(struct modern_group *group,
+                                             const struct modern_member_set *leaving,
+                                             const char *reason)
 {
     const struct logger *logger = env_logger(group->service->env);
     LOCAL_ARENA(arena);
@@ -127,18 +129,18 @@ int16_t modern_group_remove_members(struct modern_group *group,
     bool done =
         leaving->count == 0 || (group->protocol->convert_on_removal != NULL &&
                                 group->protocol->convert_on_removal(group, leaving, removed[0]));
-    int16_t error = done ? KAFKA_NONE : remove_members(group, leaving);
+    enum kafka_error error = done ? KAFKA_NONE : remove_members(group, leaving);
     for (size_t i = 0; error == KAFKA_NONE && i < leaving->count; i++) {
         logger_info(logger, "group %s: removed member %s, which %s", group_id, removed[i], reason);
     }
     return error;
 }
 
-int16_t modern_member_remove(struct modern_member *member, const char *reason)
+enum kafka_error modern_member_remove(struct modern_member *member, const char *reason)
 {
     struct modern_member_set leaving = {0};
     modern_member_set_add(&leaving, member);
-    int16_t error = modern_group_remove_members(member->group, &leaving, reason);
+    enum kafka_error error = modern_group_remove_members(member->group, &leaving, reason);
     modern_member_set_free(&leaving);
     return error;
 }

@@ -24,8 +24,8 @@ struct modern_member *modern_member_find_static(const struct modern_group *group
     return member;
 }
 
-int16_t modern_member_identify(const struct modern_group *group, struct wire_str member_id,
-                               struct wire_str instance_id, struct modern_member **member)
+enum kafka_error modern_member_identify(const struct modern_group *group, struct wire_str member_id,
+                                        struct wire_str instance_id, struct modern_member **member)
 {
     *member = instance_id.size >= 0 ? modern_member_find_static(group, instance_id)
                                     : modern_member_find(group, member_id);
@@ -66,12 +66,12 @@ struct group_summary modern_group_summarize(const struct group *base)
                                   .empty = group->members == NULL};
 }
 
-int16_t modern_wrong_epoch_error(const struct modern_member *member)
+enum kafka_error modern_wrong_epoch_error(const struct modern_member *member)
 {
     return member->profile.is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
 }
 
-int16_t modern_group_check_commit(struct group *base, const struct committer *committer)
+enum kafka_error modern_group_check_commit(struct group *base, const struct committer *committer)
 {
     const struct modern_group *group = base->membership;
     const struct modern_member *member = modern_member_find(group, committer->member_id);
@@ -89,8 +89,8 @@ int16_t modern_group_check_commit(struct group *base, const struct committer *co
                                                          : KAFKA_NONE;
 }
 
-int16_t modern_group_check_fetch(struct group *base, struct wire_str member_id,
-                                 int32_t member_epoch)
+enum kafka_error modern_group_check_fetch(struct group *base, struct wire_str member_id,
+                                          int32_t member_epoch)
 {
     const struct modern_member *member = modern_member_find(base->membership, member_id);
     if (member == NULL) {

@@ -165,7 +165,7 @@ struct modern_protocol {
     void (*write_own_tombstones)(const struct modern_group *group, struct modern_batch *batch);
     /* Frees the protocol's own state, after the members, and fails delayed requests with `error`.
      */
-    void (*free_group)(struct modern_group *group, int16_t error);
+    void (*free_group)(struct modern_group *group, enum kafka_error error);
 
     /* Members. `metadata` is a value of member_record. */
     const void *blank_metadata; /* Stands in until a member's record is replayed. */
@@ -214,21 +214,21 @@ struct modern_member *modern_member_find(const struct modern_group *group, struc
 struct modern_member *modern_member_find_static(const struct modern_group *group,
                                                 struct wire_str instance_id);
 /* Finds the sender of a request. Errors: UNKNOWN_MEMBER_ID and FENCED_INSTANCE_ID. */
-int16_t modern_member_identify(const struct modern_group *group, struct wire_str member_id,
-                               struct wire_str instance_id, struct modern_member **member);
+enum kafka_error modern_member_identify(const struct modern_group *group, struct wire_str member_id,
+                                        struct wire_str instance_id, struct modern_member **member);
 /* Returns true if every member has its target assignment, and the target is up to date. */
 bool modern_group_is_stable(const struct modern_group *group);
 /* Returns true if the member has held the partition ever since `epoch` (KIP-1251). */
 bool modern_member_has_held(const struct modern_member *member, struct partition_id id,
                             int32_t epoch);
 /* Returns the error for an offset request with an epoch that is not valid for the member. */
-int16_t modern_wrong_epoch_error(const struct modern_member *member);
+enum kafka_error modern_wrong_epoch_error(const struct modern_member *member);
 /* Functions for struct group_type. The summary's protocol type is the type's name, and its state is
  * Empty, Assigning, Reconciling or Stable. */
 struct group_summary modern_group_summarize(const struct group *base);
-int16_t modern_group_check_commit(struct group *base, const struct committer *committer);
-int16_t modern_group_check_fetch(struct group *base, struct wire_str member_id,
-                                 int32_t member_epoch);
+enum kafka_error modern_group_check_commit(struct group *base, const struct committer *committer);
+enum kafka_error modern_group_check_fetch(struct group *base, struct wire_str member_id,
+                                          int32_t member_epoch);
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics);
 void modern_group_start_timers(struct group *base);
 /* Returns the broker's settings for the group's protocol, with the group's overrides. */
@@ -239,7 +239,7 @@ struct group_timing modern_group_timing(const struct modern_group *group);
 /* Functions for struct group_type. */
 bool modern_record_replay(const struct group_type *type, struct group_shard *shard,
                           struct coordinator_record *record);
-void modern_group_free(struct group *base, int16_t error);
+void modern_group_free(struct group *base, enum kafka_error error);
 /* These add to an index of the group if `delta` is 1, subtract if it is -1, and count its memory in
  * `stored_bytes`. The first returns true for a key's first or last occurrence. */
 bool modern_index_key(struct modern_group *group, struct multiset **index, struct wire_str key,
@@ -257,7 +257,7 @@ struct modern_batch modern_batch_for(const struct modern_protocol *protocol,
                                      struct group_shard *shard, struct wire_str group_id,
                                      struct memory_account *account);
 /* Like coordinator_append, but logs an oversized batch and reports it as UNKNOWN_SERVER_ERROR. */
-int16_t modern_append(struct modern_batch *batch);
+enum kafka_error modern_append(struct modern_batch *batch);
 /* Adds a record, or a tombstone if `value` is NULL. `name` follows the group ID in the key, unless
  * it is null. */
 void modern_write_record(struct modern_batch *batch, struct modern_record record,
@@ -300,17 +300,18 @@ struct modern_heartbeat {
  * replaces, or NULL for a new one; the handler then checks that the group ID is free for this type.
  * Errors: GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID,
  * UNRELEASED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED and INVALID_REQUEST. */
-int16_t modern_heartbeat_identify(struct modern_heartbeat *h);
+enum kafka_error modern_heartbeat_identify(struct modern_heartbeat *h);
 /* Removes and frees `member`, or for EPOCH_STATIC_LEAVE reserves its place. */
-int16_t modern_heartbeat_leave(struct modern_heartbeat *h);
+enum kafka_error modern_heartbeat_leave(struct modern_heartbeat *h);
 /* Sets `message`, and returns `error`. */
-int16_t modern_heartbeat_reject(struct modern_heartbeat *h, int16_t error, const char *message);
+enum kafka_error modern_heartbeat_reject(struct modern_heartbeat *h, enum kafka_error error,
+                                         const char *message);
 /* Returns the sorted, unique names of a request's array, in the call's arena, and their number. */
 struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const struct wire_str *names,
                                         int32_t *count);
 /* Completes the call, once the state that the response reflects is committed. After an error, the
  * response holds only the error and `message`. */
-void modern_heartbeat_respond(const struct modern_heartbeat *h, int16_t error);
+void modern_heartbeat_respond(const struct modern_heartbeat *h, enum kafka_error error);
 /* Returns the interval for a response, which is shorter while a new target is imminent. */
 int32_t modern_heartbeat_interval_ms(const struct modern_group *group);
 /* These return the caller's client ID and host as a member's record stores them. */
@@ -339,16 +340,17 @@ struct member_update {
  * new member, the member itself, or a static member whose partitions the new ID takes over. On
  * success, it is the stored member, with a renewed session. Without memory, the error is
  * GROUP_NO_MEMORY_FOR_MEMBER for a new member, and otherwise COORDINATOR_NOT_AVAILABLE. */
-int16_t modern_member_store(struct modern_batch *batch, const struct member_update *update,
-                            struct modern_member **member);
+enum kafka_error modern_member_store(struct modern_batch *batch, const struct member_update *update,
+                                     struct modern_member **member);
 /* Does nothing if the set already contains the member. */
 void modern_member_set_add(struct modern_member_set *set, const struct modern_member *member);
 void modern_member_set_free(struct modern_member_set *set);
 /* Removes and frees the members, and logs `reason`. The protocol's convert_on_removal may free
  * `group`. */
-int16_t modern_group_remove_members(struct modern_group *group,
-                                    const struct modern_member_set *leaving, const char *reason);
-int16_t modern_member_remove(struct modern_member *member, const char *reason);
+enum kafka_error modern_group_remove_members(struct modern_group *group,
+                                             const struct modern_member_set *leaving,
+                                             const char *reason);
+enum kafka_error modern_member_remove(struct modern_member *member, const char *reason);
 void modern_member_renew_session(struct modern_member *member);
 void modern_member_start_rebalance_timer(struct modern_member *member);
 
@@ -368,10 +370,11 @@ bool modern_member_subscribes_to(const struct modern_member *member, const struc
 
 /* Stores a new hash of the subscribed topics if they have changed. That also raises the group
  * epoch, unless the caller has just done so. A large group leaves this to its next job. */
-int16_t modern_group_check_topics(struct modern_group *group, bool epoch_raised);
+enum kafka_error modern_group_check_topics(struct modern_group *group, bool epoch_raised);
 /* Computes a new target if the group epoch has risen and the assignment interval has passed. For a
  * large group, it only starts a job, which is charged to `client` (NULL for the node). */
-int16_t modern_group_update_target(struct modern_group *group, struct scheduler_client *client);
+enum kafka_error modern_group_update_target(struct modern_group *group,
+                                            struct scheduler_client *client);
 /* Frees an arena to which a plan may refer, once no job reads it. *in_plan says whether it existed
  * when the last plan was prepared. */
 void modern_group_release_arena(struct modern_group *group, struct arena *arena, bool *in_plan);
@@ -383,12 +386,12 @@ void modern_group_cancel_job(struct modern_group *group);
 /* Moves a consumer one step towards its target. `owned` is what it reports, or NULL if it reports
  * nothing. With an empty set, the member skips revocation. Sets *changed if its assigned partitions
  * change. */
-int16_t modern_member_reconcile(struct modern_member *member, const struct partition_set *owned,
-                                bool *changed);
+enum kafka_error modern_member_reconcile(struct modern_member *member,
+                                         const struct partition_set *owned, bool *changed);
 /* Stores the result of a step, and runs the rebalance timer while the member is revoking. Without
  * memory, the error is COORDINATOR_NOT_AVAILABLE. */
-int16_t modern_member_store_current(struct modern_member *member,
-                                    const struct current_assignment *next);
+enum kafka_error modern_member_store_current(struct modern_member *member,
+                                             const struct current_assignment *next);
 /* Returns true if a partition of this member's target is still unreleased. */
 bool modern_member_is_blocked(const struct modern_member *member);
 void current_assignment_free(struct current_assignment *current);
@@ -409,8 +412,9 @@ int64_t modern_partitions_bytes(const struct modern_protocol *protocol, int64_t 
 void modern_group_recharge(struct modern_group *group);
 /* Asks for the memory to store a member, in place of `old` unless that is NULL. The errors are
  * those of modern_member_store. */
-int16_t modern_admit_member(const struct modern_batch *batch, const struct modern_member *old,
-                            const struct member_update *update);
+enum kafka_error modern_admit_member(const struct modern_batch *batch,
+                                     const struct modern_member *old,
+                                     const struct member_update *update);
 /* These ask the group's owner for `bytes` more, and for assignments of `count` partitions in total.
  */
 bool modern_admit_growth(struct modern_group *group, int64_t bytes);

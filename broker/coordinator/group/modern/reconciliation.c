@@ -90,8 +90,8 @@ static void assert_step_is_safe(const struct modern_member *member,
     }
 }
 
-int16_t modern_member_store_current(struct modern_member *member,
-                                    const struct current_assignment *next)
+enum kafka_error modern_member_store_current(struct modern_member *member,
+                                             const struct current_assignment *next)
 {
     /* Members can still hold partitions of an earlier subscription besides those of the target. */
     int64_t held = member->group->held_count +
@@ -102,7 +102,7 @@ int16_t modern_member_store_current(struct modern_member *member,
     }
     struct modern_batch batch = modern_batch_of(member->group);
     modern_write_current(&batch, member->id, next);
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE && next->state == MEMBER_REVOKING) {
         modern_member_start_rebalance_timer(member);
     } else if (error == KAFKA_NONE) {
@@ -111,8 +111,8 @@ int16_t modern_member_store_current(struct modern_member *member,
     return error;
 }
 
-int16_t modern_member_reconcile(struct modern_member *member, const struct partition_set *owned,
-                                bool *changed)
+enum kafka_error modern_member_reconcile(struct modern_member *member,
+                                         const struct partition_set *owned, bool *changed)
 {
     const struct current_assignment *current = &member->current;
     bool still_revoking = may_own_any(owned, &current->revoking);
@@ -137,7 +137,7 @@ int16_t modern_member_reconcile(struct modern_member *member, const struct parti
     /* As in Kafka, the previous epoch lapses while a member waits for partitions. */
     progressed |=
         next.state == MEMBER_AWAITING_RELEASE && next.previous_epoch != current->previous_epoch;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (progressed) {
         assert_step_is_safe(member, &next);
         error = modern_member_store_current(member, &next);

@@ -24,10 +24,10 @@ struct modern_batch modern_batch_of(const struct modern_group *group)
                             group->base->membership_charge.owned.account);
 }
 
-int16_t modern_append(struct modern_batch *batch)
+enum kafka_error modern_append(struct modern_batch *batch)
 {
     struct groups *service = group_shard_of(batch->records.shard)->service;
-    int16_t error = coordinator_append(&batch->records);
+    enum kafka_error error = coordinator_append(&batch->records);
     if (error != KAFKA_MESSAGE_TOO_LARGE) {
         return error;
     }

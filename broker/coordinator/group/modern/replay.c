@@ -85,7 +85,7 @@ static void free_member(struct modern_group *group, struct modern_member *member
     mem_free(member);
 }
 
-void modern_group_free(struct group *base, int16_t error)
+void modern_group_free(struct group *base, enum kafka_error error)
 {
     struct modern_group *group = base->membership;
     while (group->members != NULL) {

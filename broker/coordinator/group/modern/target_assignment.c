@@ -58,7 +58,7 @@ static bool is_hashed(const struct modern_group *group)
            group->hashed_version == group->service->topics_version;
 }
 
-int16_t modern_group_check_topics(struct modern_group *group, bool epoch_raised)
+enum kafka_error modern_group_check_topics(struct modern_group *group, bool epoch_raised)
 {
     if (is_hashed(group) || group->job != NULL || is_large(group)) {
         return KAFKA_NONE;
@@ -68,7 +68,7 @@ int16_t modern_group_check_topics(struct modern_group *group, bool epoch_raised)
     if (hash != group->metadata_hash) {
         modern_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
     }
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     if (error == KAFKA_NONE) {
         group->hashed_version = group->service->topics_version;
     }
@@ -97,8 +97,8 @@ static bool admit_plan(struct modern_group *group, const struct assignment_plan 
 
 /* Stores a plan whose snapshot was taken at `snapshot_epoch`. Replaying the targets would cost
  * several times as much as writing them, so the members take them from the plan. */
-static int16_t install(struct modern_group *group, struct assignment_plan *plan,
-                       int32_t snapshot_epoch)
+static enum kafka_error install(struct modern_group *group, struct assignment_plan *plan,
+                                int32_t snapshot_epoch)
 {
     /* A new hash needs a new epoch, unless the snapshot's epoch has no assignment yet. */
     int32_t raise = snapshot_epoch <= group->assignment_epoch;
@@ -172,7 +172,7 @@ static void finish_job(void *self)
     group->job = NULL;
     /* The epoch rises without a job when the group becomes empty. */
     bool superseded = group->assignment_epoch != job->assignment_epoch;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     if (job->plan.too_large) {
         env_warn(env,
                  "group %s: cannot compute an assignment, because its members have more than %d "
@@ -201,7 +201,7 @@ static void release_job(void *self)
     assignment_plan_free(&job->plan);
 }
 
-static int16_t start_job(struct modern_group *group, struct scheduler_client *client)
+static enum kafka_error start_job(struct modern_group *group, struct scheduler_client *client)
 {
     static const struct client_job_ops ops = {"a group assignment", run_job, finish_job,
                                               release_job};
@@ -242,7 +242,8 @@ void modern_group_cancel_job(struct modern_group *group)
     }
 }
 
-int16_t modern_group_update_target(struct modern_group *group, struct scheduler_client *client)
+enum kafka_error modern_group_update_target(struct modern_group *group,
+                                            struct scheduler_client *client)
 {
     int64_t now_ms = env_wall_ms(group->service->env);
     int64_t last_ms = group->assignment_timestamp_ms;
@@ -262,7 +263,7 @@ int16_t modern_group_update_target(struct modern_group *group, struct scheduler_
     assignment_plan_init(&plan, group);
     plan.must_assign = true;
     assignment_plan_compute(&plan);
-    int16_t error =
+    enum kafka_error error =
         plan.assigned ? install(group, &plan, group->epoch) : KAFKA_UNKNOWN_SERVER_ERROR;
     assignment_plan_free(&plan);
     /* Without memory for the new target, the members continue with the old one. */

@@ -28,7 +28,7 @@ static struct partition_set assignable_partitions(const struct modern_group *gro
     return result;
 }
 
-int16_t share_group_check_targets(struct modern_group *group)
+enum kafka_error share_group_check_targets(struct modern_group *group)
 {
     struct share_group *share = share_group_of(group);
     if (share->targets_checked || group->assignment_epoch < group->epoch || group->job != NULL) {
@@ -48,7 +48,7 @@ int16_t share_group_check_targets(struct modern_group *group)
     }
     partition_set_free(&assignable);
     partition_set_free(&assigned);
-    int16_t error = modern_append(&batch);
+    enum kafka_error error = modern_append(&batch);
     share->targets_checked = error == KAFKA_NONE;
     return error;
 }

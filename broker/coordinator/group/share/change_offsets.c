@@ -17,12 +17,12 @@ struct offsets_change {
                  struct share_change_request *change);
     void (*add_results)(struct coordinator_call *call, const struct share_change *change);
     /* These point to the fields of the response. */
-    int16_t *error;
+    enum kafka_error *error;
     struct wire_str *message;
     int32_t *topic_count;
 };
 
-static void respond(struct offsets_change *c, int16_t error)
+static void respond(struct offsets_change *c, enum kafka_error error)
 {
     if (error != KAFKA_NONE) {
         *c->error = error;
@@ -31,8 +31,8 @@ static void respond(struct offsets_change *c, int16_t error)
     coordinator_call_done(c->wait.call);
 }
 
-static int16_t check_group(struct offsets_change *c, struct group_shard *shard,
-                           const struct modern_group *group)
+static enum kafka_error check_group(struct offsets_change *c, struct group_shard *shard,
+                                    const struct modern_group *group)
 {
     if (group == NULL && (!c->creates_group || group_find(shard, c->group_id) != NULL)) {
         *c->message = group_not_found_message(c->wait.call, shard, c->group_id, "share");
@@ -53,7 +53,7 @@ static void run(struct coordinator_call *call)
         respond(c, KAFKA_NONE);
         return;
     }
-    int16_t error = c->wait.error;
+    enum kafka_error error = c->wait.error;
     struct group_shard *shard =
         error == KAFKA_NONE ? share_find_shard(c->service, c->group_id, &error, c->message) : NULL;
     const struct modern_group *group = modern_group_find(&share_protocol, shard, c->group_id);

@@ -42,7 +42,7 @@ struct watermark_entry {
     struct lookup *lookup;
 };
 
-static void set_error(offset_entry *out, int16_t error, const char *message)
+static void set_error(offset_entry *out, enum kafka_error error, const char *message)
 {
     out->error_code = error;
     out->error_message = wire_str(message);
@@ -185,7 +185,7 @@ static void begin_round(struct offset_description *d)
 /* `topic` is NULL if it does not exist, or if the client may not know. */
 static void add_topic(struct offset_description *d, topic_entry *out,
                       const struct image_topic *topic, const int32_t *partitions, int32_t count,
-                      int16_t error)
+                      enum kafka_error error)
 {
     out->topic_id = topic != NULL ? topic->id : uuid_zero();
     ALLOC_ITEMS(d->call->arena, out->partitions, count);
@@ -210,9 +210,9 @@ static void list_requested(struct offset_description *d,
     ALLOC_ITEMS(call->arena, out->topics, in->topics.count);
     for (int32_t t = 0; t < in->topics.count; t++) {
         const struct describe_share_group_offsets_request_topic *topic = &in->topics.items[t];
-        int16_t error = call->authorize_topic != NULL
-                            ? call->authorize_topic(call, topic->topic_name)
-                            : KAFKA_NONE;
+        enum kafka_error error = call->authorize_topic != NULL
+                                     ? call->authorize_topic(call, topic->topic_name)
+                                     : KAFKA_NONE;
         out->topics.items[t].topic_name = topic->topic_name;
         add_topic(d, &out->topics.items[t],
                   error == KAFKA_NONE ? groups_find_topic(d->loop.service, topic->topic_name)
@@ -240,12 +240,12 @@ static void list_initialized(struct offset_description *d, const struct modern_g
     }
 }
 
-static int16_t list_partitions(struct offset_description *d,
-                               const struct describe_share_group_offsets_request_group *in,
-                               group_entry *out)
+static enum kafka_error list_partitions(struct offset_description *d,
+                                        const struct describe_share_group_offsets_request_group *in,
+                                        group_entry *out)
 {
     struct groups *service = d->loop.service;
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     out->group_id = in->group_id;
     out->error_message = wire_str(share_protocol_disabled_reason(service));
     if (out->error_message.size >= 0) {

@@ -21,7 +21,7 @@ static const char *find_malformed_field(const struct share_group_heartbeat_reque
     return r->member_epoch < EPOCH_LEAVE ? "the member epoch must be at least -1" : NULL;
 }
 
-static int16_t check_join(struct modern_heartbeat *h)
+static enum kafka_error check_join(struct modern_heartbeat *h)
 {
     const struct group *base = group_find(h->shard, h->group_id);
     if (base != NULL && base->type != &share_protocol.type) {
@@ -36,7 +36,7 @@ static int16_t check_join(struct modern_heartbeat *h)
     return KAFKA_NONE;
 }
 
-static int16_t store_member(struct modern_heartbeat *h)
+static enum kafka_error store_member(struct modern_heartbeat *h)
 {
     const struct share_group_heartbeat_request *r = h->call->request;
     const struct share_group_member_metadata_value *stored =
@@ -57,7 +57,7 @@ static int16_t store_member(struct modern_heartbeat *h)
 }
 
 /* Members share partitions, so a member takes its target at once, without a revocation. */
-static int16_t take_target(struct modern_member *member, bool *changed)
+static enum kafka_error take_target(struct modern_member *member, bool *changed)
 {
     const struct current_assignment *current = &member->current;
     struct current_assignment next = {.epoch = member->group->assignment_epoch,
@@ -77,14 +77,14 @@ static int16_t take_target(struct modern_member *member, bool *changed)
         }
     }
     *changed = !partition_set_equal(&next.assigned, &current->assigned);
-    int16_t error =
+    enum kafka_error error =
         is_new_epoch || *changed ? modern_member_store_current(member, &next) : KAFKA_NONE;
     member->subscription_changed &= error != KAFKA_NONE;
     current_assignment_free(&next);
     return error;
 }
 
-static int16_t advance(struct modern_heartbeat *h)
+static enum kafka_error advance(struct modern_heartbeat *h)
 {
     const struct share_group_heartbeat_request *r = h->call->request;
     struct share_group_heartbeat_response *response = h->call->response;
@@ -106,7 +106,7 @@ static int16_t advance(struct modern_heartbeat *h)
     return KAFKA_NONE;
 }
 
-static int16_t execute(struct modern_heartbeat *h)
+static enum kafka_error execute(struct modern_heartbeat *h)
 {
     struct share_group_heartbeat_response *response = h->call->response;
     if (h->member_epoch == EPOCH_JOIN) {
@@ -136,7 +136,7 @@ void share_group_heartbeat(struct groups *service, struct coordinator_call *call
                                  .member_epoch = request->member_epoch,
                                  .owned = &owned,
                                  .message = share_protocol_disabled_reason(service)};
-    int16_t error = KAFKA_UNSUPPORTED_VERSION;
+    enum kafka_error error = KAFKA_UNSUPPORTED_VERSION;
     if (h.message == NULL) {
         h.message = find_malformed_field(request);
         error = KAFKA_INVALID_REQUEST;

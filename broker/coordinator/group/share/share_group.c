@@ -12,7 +12,7 @@ const char *share_protocol_disabled_reason(const struct groups *service)
 }
 
 struct group_shard *share_find_shard(struct groups *service, struct wire_str group_id,
-                                     int16_t *error, struct wire_str *message)
+                                     enum kafka_error *error, struct wire_str *message)
 {
     *message = wire_str(share_protocol_disabled_reason(service));
     *error = KAFKA_UNSUPPORTED_VERSION;
@@ -29,17 +29,17 @@ static struct group_summary summarize(const struct group *base)
                                   .retention_start_ms = INT64_MAX};
 }
 
-static int16_t check_offset_delete(UNUSED const struct group *base)
+static enum kafka_error check_offset_delete(UNUSED const struct group *base)
 {
     return KAFKA_GROUP_ID_NOT_FOUND;
 }
 
-static int16_t check_commit(struct group *base, UNUSED const struct committer *committer)
+static enum kafka_error check_commit(struct group *base, UNUSED const struct committer *committer)
 {
     return check_offset_delete(base);
 }
 
-static void free_group(struct modern_group *group, int16_t error)
+static void free_group(struct modern_group *group, enum kafka_error error)
 {
     share_change_cancel(share_group_of(group), error);
     share_apply_partitions(group, WIRE_STR_NULL, NULL, NULL);

@@ -40,7 +40,7 @@ const char *share_protocol_disabled_reason(const struct groups *service);
 /* Returns the shard of a group. Otherwise returns NULL, with UNSUPPORTED_VERSION and a *message, or
  * with an error of groups_find_shard_strict. */
 struct group_shard *share_find_shard(struct groups *service, struct wire_str group_id,
-                                     int16_t *error, struct wire_str *message);
+                                     enum kafka_error *error, struct wire_str *message);
 
 /* records.c */
 
@@ -76,19 +76,20 @@ struct share_change_request {
 /* Starts a change of a group that has none in progress, and creates the group if necessary. `batch`
  * is an empty one from modern_batch_for. On an error nothing has
  * changed, and `wait` is not resumed. Without memory, the error is GROUP_NO_MEMORY_FOR_MEMBER. */
-int16_t share_change_start(struct modern_batch *batch, struct share_change_request *request);
+enum kafka_error share_change_start(struct modern_batch *batch,
+                                    struct share_change_request *request);
 /* Returns true if a change is in progress. `wait` is then resumed after it, without a result. */
 bool share_change_defers(const struct modern_group *group, struct group_wait *wait);
 /* Returns true if an administrator's change, which needs an empty group, is in progress. */
 bool share_change_excludes_members(const struct modern_group *group);
 /* Returns the outcome for a partition of the change, or with -1 the first error of a topic. */
-int16_t share_change_error(const struct share_change *change, struct partition_id id);
+enum kafka_error share_change_error(const struct share_change *change, struct partition_id id);
 /* Abandons the change in progress, if any, and fails the requests that wait for it. */
-void share_change_cancel(struct share_group *group, int16_t error);
+void share_change_cancel(struct share_group *group, enum kafka_error error);
 /* Starts to initialize the subscribed partitions that have no state yet, unless a change is in
  * progress. `account` pays for them. */
-int16_t share_group_initialize_partitions(struct modern_group *group,
-                                          struct memory_account *account);
+enum kafka_error share_group_initialize_partitions(struct modern_group *group,
+                                                   struct memory_account *account);
 /* Returns true if the share coordinator may have state of the topic. */
 bool share_group_has_topic(const struct modern_group *group, const struct uuid *topic_id);
 /* Functions of share_protocol. */
@@ -98,7 +99,7 @@ void share_group_drop_deleted_topics(struct group *base);
 /* assignment.c */
 
 /* Raises the group epoch if the targets lack a partition that has been initialized. */
-int16_t share_group_check_targets(struct modern_group *group);
+enum kafka_error share_group_check_targets(struct modern_group *group);
 /* Functions of share_protocol. */
 void share_prepare_plan(struct assignment_plan *plan, struct modern_group *group);
 void share_compute_plan(struct assignment_plan *plan);

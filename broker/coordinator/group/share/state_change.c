@@ -44,7 +44,7 @@ bool share_group_has_topic(const struct modern_group *group, const struct uuid *
     return has_topic(&share_group_of(group)->partitions, topic_id);
 }
 
-int16_t share_change_error(const struct share_change *change, struct partition_id id)
+enum kafka_error share_change_error(const struct share_change *change, struct partition_id id)
 {
     const struct partition_set *set = &change->partitions;
     if (id.partition >= 0) {
@@ -52,7 +52,7 @@ int16_t share_change_error(const struct share_change *change, struct partition_i
     }
     size_t first;
     size_t count = partition_entries_of_topic(set->items, set->count, &id.topic_id, &first);
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (size_t i = first; error == KAFKA_NONE && i < first + count; i++) {
         error = change->call.partitions[i].error;
     }
@@ -84,7 +84,7 @@ static struct partition_set plan_change(const struct partition_set *stored,
     return next;
 }
 
-static int16_t store_result(const struct share_change *change)
+static enum kafka_error store_result(const struct share_change *change)
 {
     const struct partition_set *stored = &change->group->partitions;
     bool deletes = is_deletion(change->call.api_key);
@@ -110,7 +110,7 @@ static int16_t store_result(const struct share_change *change)
     return modern_append(&batch);
 }
 
-static void resume_later(struct list *waits, struct env *env, int16_t error)
+static void resume_later(struct list *waits, struct env *env, enum kafka_error error)
 {
     LIST_DRAIN(wait, waits, struct group_wait, node) {
         wait->error = error;
@@ -120,7 +120,7 @@ static void resume_later(struct list *waits, struct env *env, int16_t error)
 
 /* Without an error, the owner continues at once, before a member can join. It may free the group.
  */
-static void end_change(struct share_change *change, int16_t error)
+static void end_change(struct share_change *change, enum kafka_error error)
 {
     struct env *env = change->group->base.service->env;
     change->group->change = NULL;
@@ -142,7 +142,7 @@ static void end_change(struct share_change *change, int16_t error)
     mem_free(change);
 }
 
-void share_change_cancel(struct share_group *group, int16_t error)
+void share_change_cancel(struct share_group *group, enum kafka_error error)
 {
     if (group->change != NULL) {
         persister_cancel(&group->change->call);
@@ -150,7 +150,7 @@ void share_change_cancel(struct share_group *group, int16_t error)
     }
 }
 
-static void on_result_committed(struct coordinator_wait *wait, int16_t error)
+static void on_result_committed(struct coordinator_wait *wait, enum kafka_error error)
 {
     end_change(CONTAINER_OF(wait, struct share_change, commit), error);
 }
@@ -181,7 +181,7 @@ static void check_results(struct share_change *change)
  * would otherwise count as added later (see first_offset). */
 static void fail_whole_topics(struct share_change *change)
 {
-    int16_t error = KAFKA_NONE;
+    enum kafka_error error = KAFKA_NONE;
     for (size_t i = 0; i < change->partitions.count; i++) {
         if (partition_set_starts_topic(&change->partitions, i)) {
             error = share_change_error(
@@ -198,7 +198,7 @@ static void on_persisted(struct persister_call *call)
     if (!change->is_requested) {
         fail_whole_topics(change);
     }
-    int16_t error = store_result(change);
+    enum kafka_error error = store_result(change);
     if (error != KAFKA_NONE) {
         end_change(change, error);
         return;
@@ -207,7 +207,7 @@ static void on_persisted(struct persister_call *call)
     coordinator_await(&change->group->base.base->shard->base, &change->commit);
 }
 
-static void on_plan_committed(struct coordinator_wait *wait, int16_t error)
+static void on_plan_committed(struct coordinator_wait *wait, enum kafka_error error)
 {
     struct share_change *change = CONTAINER_OF(wait, struct share_change, commit);
     if (error != KAFKA_NONE) {
@@ -232,7 +232,8 @@ static int64_t first_offset(const struct share_group *group, const struct uuid *
     return -1;
 }
 
-static int16_t store_plan(struct modern_batch *batch, const struct share_change_request *request)
+static enum kafka_error store_plan(struct modern_batch *batch,
+                                   const struct share_change_request *request)
 {
     struct group_shard *shard = group_shard_of(batch->records.shard);
     const struct modern_group *group = modern_group_find(&share_protocol, shard, batch->group_id);
@@ -252,11 +253,12 @@ static int16_t store_plan(struct modern_batch *batch, const struct share_change_
     return is_admitted ? modern_append(batch) : GROUP_NO_MEMORY_FOR_MEMBER;
 }
 
-int16_t share_change_start(struct modern_batch *batch, struct share_change_request *request)
+enum kafka_error share_change_start(struct modern_batch *batch,
+                                    struct share_change_request *request)
 {
     struct coordinator_shard *shard = batch->records.shard;
     int64_t start_offset = coordinator_end_offset(shard);
-    int16_t error = store_plan(batch, request);
+    enum kafka_error error = store_plan(batch, request);
     coordinator_audit(shard, &request->audit, start_offset, error);
     if (error != KAFKA_NONE) {
         partition_set_free(&request->partitions);
@@ -319,8 +321,8 @@ bool share_change_excludes_members(const struct modern_group *group)
     return change != NULL && change->is_requested;
 }
 
-int16_t share_group_initialize_partitions(struct modern_group *group,
-                                          struct memory_account *account)
+enum kafka_error share_group_initialize_partitions(struct modern_group *group,
+                                                   struct memory_account *account)
 {
     struct share_group *share = share_group_of(group);
     uint64_t version = group->service->topics_version;

@@ -209,7 +209,7 @@ void streams_endpoints_describe(struct streams_group *group, struct coordinator_
 const struct slice *groups_encoded_endpoints(struct groups *service, struct wire_str group_id,
                                              int32_t *epoch)
 {
-    int16_t error;
+    enum kafka_error error;
     const struct streams_group *group =
         streams_group_find(groups_find_shard(service, group_id, &error), group_id);
     if (group == NULL || group->endpoints.tail.owner == NULL) {

@@ -22,7 +22,7 @@ struct heartbeat {
     struct task_offsets offsets[OFFSET_KIND_COUNT];
 };
 
-static int16_t reject(struct heartbeat *h, int16_t error, const char *message)
+static enum kafka_error reject(struct heartbeat *h, enum kafka_error error, const char *message)
 {
     return modern_heartbeat_reject(&h->base, error, message);
 }
@@ -62,7 +62,7 @@ static const char *find_malformed_field(const heartbeat_request *r)
     return NULL;
 }
 
-static int16_t read_request(struct heartbeat *h)
+static enum kafka_error read_request(struct heartbeat *h)
 {
     const heartbeat_request *r = h->request;
     const char *problem = streams_disabled_reason(h->service);
@@ -94,7 +94,7 @@ static struct topology *topology_of(const struct heartbeat *h)
     return h->group != NULL && h->group->topology != NULL ? h->group->topology : h->sent_topology;
 }
 
-static int16_t check_topology(struct heartbeat *h)
+static enum kafka_error check_topology(struct heartbeat *h)
 {
     struct topology *topology = topology_of(h);
     const struct topology *sent = h->sent_topology;
@@ -128,7 +128,7 @@ static int16_t check_topology(struct heartbeat *h)
 }
 
 /* An empty classic group is converted, and keeps its offsets. */
-static int16_t claim_group_id(struct heartbeat *h, struct modern_batch *batch)
+static enum kafka_error claim_group_id(struct heartbeat *h, struct modern_batch *batch)
 {
     const struct group *other = group_find(h->base.shard, h->request->group_id);
     if (other == NULL || h->group != NULL || other->type == &simple_group_type) {
@@ -222,7 +222,7 @@ static bool has_same_inputs(const struct streams_group *group, const struct topo
 }
 
 /* Stores the topology, the member and the inputs of the assignment, as far as they have changed. */
-static int16_t store_member(struct heartbeat *h, bool *endpoint_changed)
+static enum kafka_error store_member(struct heartbeat *h, bool *endpoint_changed)
 {
     const struct modern_member *member = h->base.member;
     const struct topology *topology = topology_of(h);
@@ -251,7 +251,7 @@ static int16_t store_member(struct heartbeat *h, bool *endpoint_changed)
             streams_epoch_value(h->group, epoch, topology->metadata_hash, &inputs, h->arena));
     }
     struct group *pinned = group_pin(group_find(h->base.shard, h->request->group_id));
-    int16_t error = modern_member_store(&batch, &update, &h->base.member);
+    enum kafka_error error = modern_member_store(&batch, &update, &h->base.member);
     group_unpin(pinned);
     if (error == KAFKA_NONE) {
         h->group = streams_group_of(h->base.member->group);
@@ -394,7 +394,7 @@ static void fill_response(struct heartbeat *h, bool tasks_changed)
     add_statuses(h);
 }
 
-static int16_t advance(struct heartbeat *h)
+static enum kafka_error advance(struct heartbeat *h)
 {
     const heartbeat_request *r = h->request;
     bool is_new = h->group == NULL;
@@ -403,7 +403,7 @@ static int16_t advance(struct heartbeat *h)
                                 HASH_COUNT(h->group->modern.members) == 1 &&
                                 !wire_str_is(r->member_id, h->base.member->id);
     bool endpoint_changed = false;
-    int16_t error = store_member(h, &endpoint_changed);
+    enum kafka_error error = store_member(h, &endpoint_changed);
     RETURN_IF_ERROR(error);
     struct modern_member *member = h->base.member;
     if (was_empty) {
@@ -436,14 +436,14 @@ static int16_t advance(struct heartbeat *h)
     return error;
 }
 
-static int16_t execute(struct heartbeat *h)
+static enum kafka_error execute(struct heartbeat *h)
 {
     const heartbeat_request *r = h->request;
     const struct groups_config *config = &h->service->config;
     h->group = streams_group_find(h->base.shard, r->group_id);
     h->response->member_id = r->member_id;
     h->response->member_epoch = r->member_epoch;
-    int16_t error = modern_heartbeat_identify(&h->base);
+    enum kafka_error error = modern_heartbeat_identify(&h->base);
     if (r->member_epoch < 0) {
         note_shutdown_request(h); /* The session of a failing member may already have expired. */
         RETURN_IF_ERROR(error);
@@ -476,7 +476,7 @@ void streams_group_heartbeat(struct groups *service, struct coordinator_call *ca
                           .arena = call->arena,
                           .request = r,
                           .response = call->response};
-    int16_t error = read_request(&h);
+    enum kafka_error error = read_request(&h);
     if (error == KAFKA_NONE) {
         h.base.shard = groups_find_shard(service, r->group_id, &error);
     }

@@ -122,8 +122,8 @@ static void assert_step_is_safe(const struct modern_member *member,
     }
 }
 
-int16_t streams_member_reconcile(struct modern_member *member, const struct partition_set *owned,
-                                 bool *changed)
+enum kafka_error streams_member_reconcile(struct modern_member *member,
+                                          const struct partition_set *owned, bool *changed)
 {
     const struct current_assignment *current = &member->current;
     *changed = false;
@@ -143,7 +143,7 @@ int16_t streams_member_reconcile(struct modern_member *member, const struct part
     *changed = !partition_set_equal(&next.assigned, &current->assigned);
     bool progressed = *changed || next.epoch != current->epoch || next.state != current->state ||
                       next.previous_epoch != current->previous_epoch;
-    int16_t error = progressed ? modern_member_store_current(member, &next) : KAFKA_NONE;
+    enum kafka_error error = progressed ? modern_member_store_current(member, &next) : KAFKA_NONE;
     current_assignment_free(&next);
     return error;
 }

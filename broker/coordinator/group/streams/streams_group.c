@@ -63,7 +63,7 @@ void streams_topology_refresh(struct topology *topology, const struct groups *se
 int32_t groups_missing_internal_topics(struct groups *service, struct wire_str group_id,
                                        struct arena *arena, struct missing_internal_topic **topics)
 {
-    int16_t error;
+    enum kafka_error error;
     const struct streams_group *group =
         streams_group_find(groups_find_shard(service, group_id, &error), group_id);
     if (group == NULL || group->topology == NULL) {
@@ -205,7 +205,7 @@ static void apply_topology(struct modern_group *modern, struct wire_str name UNU
     modern->stored_bytes += group->topology != NULL ? topology_bytes(group->topology) : 0;
 }
 
-static void free_group(struct modern_group *modern, int16_t error)
+static void free_group(struct modern_group *modern, enum kafka_error error)
 {
     struct streams_group *group = streams_group_of(modern);
     (void)error; /* A streams group delays no requests. */
@@ -268,8 +268,9 @@ static struct group_summary summarize(const struct group *base)
 }
 
 /* An older epoch is valid for the inputs of an active task that the member has held ever since. */
-static int16_t check_commit_partition(struct group *base, const struct committer *committer,
-                                      const struct uuid *topic_id, int32_t partition)
+static enum kafka_error check_commit_partition(struct group *base,
+                                               const struct committer *committer,
+                                               const struct uuid *topic_id, int32_t partition)
 {
     const struct streams_group *group = base->membership;
     const struct modern_member *member = modern_member_find(&group->modern, committer->member_id);

@@ -97,8 +97,8 @@ void streams_group_set_string(struct streams_group *group, char **field, const c
 void streams_index_task(struct modern_member *member, struct partition_id task, int delta);
 enum { TASK_INDEX_ENTRIES = 2, TASK_INDEX_KEY_BYTES = sizeof(struct partition_id) + 8 };
 /* Like modern_member_reconcile. */
-int16_t streams_member_reconcile(struct modern_member *member, const struct partition_set *owned,
-                                 bool *changed);
+enum kafka_error streams_member_reconcile(struct modern_member *member,
+                                          const struct partition_set *owned, bool *changed);
 
 /* target_assignment.c */
 

@@ -73,13 +73,14 @@ static bool has_valid_nodes(const update_request *request)
     return valid;
 }
 
-static int16_t reject(struct coordinator_call *call, int16_t error, const char *message)
+static enum kafka_error reject(struct coordinator_call *call, enum kafka_error error,
+                               const char *message)
 {
     ((update_response *)call->response)->error_message = wire_str(message);
     return error;
 }
 
-static int16_t store(struct streams_group *group, struct coordinator_call *call)
+static enum kafka_error store(struct streams_group *group, struct coordinator_call *call)
 {
     struct wire_out out = {0};
     bool fits = wire_encode(UPDATE_SCHEMA, 0, call->request, &out) == ERR_NONE &&
@@ -101,7 +102,7 @@ static int16_t store(struct streams_group *group, struct coordinator_call *call)
                          "client (client.memory.max.bytes.per.principal)");
 }
 
-static int16_t update(struct groups *service, struct coordinator_call *call)
+static enum kafka_error update(struct groups *service, struct coordinator_call *call)
 {
     const update_request *request = call->request;
     const char *disabled = streams_disabled_reason(service);
@@ -115,7 +116,7 @@ static int16_t update(struct groups *service, struct coordinator_call *call)
         return reject(call, KAFKA_INVALID_REQUEST,
                       "the group id and the member id must not be empty");
     }
-    int16_t error;
+    enum kafka_error error;
     struct group_shard *shard = groups_find_shard(service, request->group_id, &error);
     if (shard == NULL) {
         return error;
