@@ -149,6 +149,7 @@ class Backup(unittest.TestCase):
             proxy.busy, proxy.error = [RESTORE_TOPIC], REQUEST_TIMED_OUT
             self.assertIn('is not restored yet', self.old.run('backup restore orders --as in/valid --socks5 ' + proxy.address, 3))
 
+    @pytest.mark.slow
     def test_gaps_and_damage(self):
         records = self.fill('orders', TIERED, 3)
         self.fill('plain', TARGET, 1)
@@ -180,6 +181,7 @@ class Backup(unittest.TestCase):
         self.assertIn('omit --acls', new.run('backup restore plain --source old/ --as open --no-groups --acls', 1))
         self.assertIn('is damaged', new.run('backup restore plain --source old/ --as open --no-groups'))
 
+    @pytest.mark.slow
     def test_cluster_with_the_lost_id_and_prefix(self):
         records = self.fill('orders', TIERED, 1)
         self.old.commit('billing', 'orders', 0, 3)
@@ -210,6 +212,7 @@ class Backup(unittest.TestCase):
 
 
 class WithoutPrivateApis(unittest.TestCase):
+    @pytest.mark.slow
     def test_commands_name_the_cause(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as state:
             for line, status in [('backup list', 3), ('backup status', 3), ('topic list-deleted', 3), ('backup restore a', 1),

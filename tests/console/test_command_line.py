@@ -180,7 +180,8 @@ class CommandLine(unittest.TestCase):
         return subprocess.check_output(['bash', '-c', script, BARNABAS,
                                         'barnabas -b %s %s' % (self.cluster.bootstrap, line)], text=True, env=self.env).strip()
 
-    @unittest.skipUnless(shutil.which('zsh'), 'needs zsh')
+    @pytest.mark.slow
+    @pytest.mark.needs('zsh')
     def test_zsh_completion_loads_in_an_unconfigured_shell(self):
         script = 'source <("$0" completion zsh); echo $_comps[barnabas]'
         self.assertEqual(subprocess.check_output(['zsh', '-fc', script, BARNABAS], text=True,

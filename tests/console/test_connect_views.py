@@ -184,6 +184,11 @@ connect.west.bearer.auth.token = hunter
         terminal.keys('l')
         terminal.expect('HTTP 502')
         terminal.expect('archive +sink +FAILED')
+        # Events come from periodic samples, which can miss a short outage.
+        terminal.keys('7')
+        terminal.expect('connect default +unavailable')
+        terminal.keys('l')
+        terminal.expect('archive +sink +FAILED')
         self.connect.html = None
         terminal.expect_gone('HTTP 502')
         terminal.keys('7')

@@ -131,6 +131,7 @@ class Actions(unittest.TestCase):
         self.refuse('reset-offsets a', '--confirm a')
         self.do('reset-offsets a --confirm a')
 
+    @pytest.mark.slow
     def test_restart_does_not_help(self):
         self.sink('RUNNING', **BROKEN)
         self.refuse('resume a', 'restart a failed')

@@ -6,6 +6,8 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
@@ -30,6 +32,7 @@ class ForbiddenApis(unittest.TestCase):
             self.assertEqual(done.returncode, status, line + '\n' + done.stdout + done.stderr)
         return done
 
+    @pytest.mark.slow
     def test_commands(self):
         for cause, how in WAYS.items():
             with provider(how) as mock:
@@ -49,6 +52,7 @@ class ForbiddenApis(unittest.TestCase):
                         self.assertNotEqual(done.returncode, 0)
                 self.assertNotIn('AlterPartitionReassignments', mock.counts())
 
+    @pytest.mark.slow
     def test_other_requests_survive_several_closed_connections(self):
         """The number of closes depends on the timing of the requests, which concurrent consoles vary."""
         with provider({'cut': True}) as mock, concurrent.futures.ThreadPoolExecutor(4) as pool:

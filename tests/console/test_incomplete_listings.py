@@ -7,6 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
+import pytest
+
 from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.programs import BARNABAS
 
@@ -75,6 +77,7 @@ class Listings(unittest.TestCase):
         names = set(re.findall(r'^(?:\.B "?|\\fB)(?:\\&)?(\w+ (?:list|describe)[\w-]*)', manual, re.M))
         self.assertEqual(names, {' '.join(listing.split()[:2]) for listing in LISTINGS} | OTHERS)
 
+    @pytest.mark.slow
     def test_each_gap(self):
         for gap, (changes, incomplete, not_checked) in GAPS.items():
             with Mock(**CLUSTER, **changes) as mock:

@@ -154,6 +154,7 @@ class Files(Fixture):
         self.console('change', 'undo', change['id'])
         self.expect(locations, before)
 
+    @pytest.mark.slow
     def test_cancellation_removes_throttles(self):
         """As in ReassignPartitionsCommand.cancelAssignment, but not while another move needs them."""
         self.create('slow', [1], [1], records=(b'x' * 999 + b'\n') * 30000)

@@ -9,6 +9,8 @@ import threading
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import Cluster
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
@@ -110,6 +112,7 @@ class OperatorTasks(unittest.TestCase):
             stopped.send_signal(signal.SIGCONT)
             self.servers.wait_in_sync('letters', 6)
 
+    @pytest.mark.slow
     def test_4_why_is_a_group_stuck(self):
         for client in self.clients:
             client.send_signal(signal.SIGSTOP)

@@ -259,6 +259,7 @@ class Limits(RegistryTest):
         self.assertRegex(self.schema('set-compatibility', 'FULL', status=3), '(?i)unknown')
         self.assertEqual(self.mock.requests.count('PUT /config/' + self.subject), 1)
 
+    @pytest.mark.slow
     def test_a_change_is_read_back(self):
         self.mock.faults['POST /subjects/.*/versions'] = 200, {'id': 1}
         self.assertIn("not among the subject's versions", self.schema('register', self.file(record()), status=1))
@@ -277,6 +278,7 @@ class Limits(RegistryTest):
                     lines.insert(row['new_line'] - 1, row['text'])
             self.assertEqual(lines, texts[version])
 
+    @pytest.mark.slow
     def test_ten_thousand_subjects(self):
         for i in range(10000):
             self.mock.add('s%04d-value' % i, {'schema': '"int"'})

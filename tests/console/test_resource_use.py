@@ -227,6 +227,7 @@ class ResourceUse(unittest.TestCase):
             self.assertIn(b'a?]0;owned??[31mb?c?d', console.everything)
             self.assertEqual(console.quit(), 0)
 
+    @pytest.mark.slow
     def test_a_read_only_console_sends_no_change(self):
         """Tries every action key and command, and counts the mutating requests at the brokers."""
         commands = ['partition elect', 'partition reassign 2,1,3', 'partition lead 2', 'partition elect-unclean', 'broker evacuate 1', 'broker restore 1', 'broker drain 1',

@@ -11,6 +11,8 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
 from tests.support.cluster import view_command
 from tests.support.programs import BARNABAS, CONSOLE_DRIVER, MOCK_CLUSTER
 from tests.support.tmux_driver import Terminal
@@ -123,6 +125,7 @@ class ConsoleOnAMock(unittest.TestCase):
             for args in ('partitions', 'orders'), ('group', 'readers'), ('topic describe-config', 'orders'), ('broker describe-config', '1'):
                 self.assertEqual(once(mock, *args)[0], 0, args)
 
+    @pytest.mark.slow
     def test_survives_faults_in_every_api(self):
         faults = [{'error': 29}, {'error': -1 & 0x7fff}, {'cut': True}, {'garbage': True}]
         for fault in faults:

@@ -183,6 +183,7 @@ class ThreeBrokers(unittest.TestCase):
             self.assertLess(time.monotonic(), end, self.terminal.screen())
             time.sleep(0.1)
 
+    @pytest.mark.slow
     def test_a_stopped_follower_is_shown_to_fall_behind(self):
         terminal = self.terminal
         row = self.row()
@@ -384,6 +385,7 @@ class ThreeBrokers(unittest.TestCase):
         done = subprocess.run([BARNABAS, '-b', self.servers.bootstrap, *args], capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
+    @pytest.mark.slow
     def test_a_script_can_check_health(self):
         self.assertEqual(self.check('cluster', 'check', '--wait', '--timeout', '30')[0], 0)
         status, message = self.check('cluster', 'check')

@@ -221,6 +221,7 @@ class ThreeReplicas(DamageTest):
             self.assertEqual(contents_of(broker, PARTITION), self.original)
             self.assertEqual([name for name in os.listdir(broker.data) if name.endswith('-stray')], [])
 
+    @pytest.mark.slow
     def test_every_replica_is_damaged_in_one_batch(self):
         self.start(3)
         for broker in self.cluster.brokers:

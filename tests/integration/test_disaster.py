@@ -68,6 +68,7 @@ class Disaster(unittest.TestCase):
     def follow_guide(self, new, step):
         return ''.join(new.run(shlex.join(words[1:])) for words in guide_steps.commands('backup.md', 'Recovering from a disaster', step, {}))
 
+    @pytest.mark.slow
     def test_all_disks_are_lost(self):
         store = ({'rsm.config.storage.root': self.enterContext(tempfile.TemporaryDirectory())} if STORE == 'directory'
                  else self.enterContext(S3Server(STORE)).settings())

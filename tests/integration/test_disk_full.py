@@ -99,6 +99,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.assertEqual(len(self.acked()), len(stuck), 'records were acknowledged on a full disk')
         return len(stuck)
 
+    @pytest.mark.slow
     def test_filled_and_freed(self):
         self.acked_path = os.path.join(self.broker.root, 'acked')
         for topic in ('old', 'probe'):

@@ -139,6 +139,7 @@ class DroppedResponses(unittest.TestCase):
         with Conn(self.servers.brokers[0].address) as conn:
             conn.elect_preferred()
 
+    @pytest.mark.slow
     def test_each_record_is_stored_once(self):
         """librdkafka before 2.3.0 (its issue 4438) fails if, after a disconnection, one retried batch is refused and the next is
         out of order. That needs the ISR to grow between the two, which is rare, so such a run is repeated once.

@@ -130,6 +130,7 @@ class Failover(unittest.TestCase):
         self.verify()
 
 
+@pytest.mark.slow
 class SecuredFailover(Failover):
     """Runs the same tests with TLS, SCRAM and ACLs on every listener."""
 

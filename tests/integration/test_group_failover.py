@@ -133,6 +133,7 @@ class GroupFailover(unittest.TestCase):
             self.assertLessEqual(taken[partition], last_of_first[partition] + 1, 'records were skipped')
         self.check_all_consumed()
 
+    @pytest.mark.slow
     def test_membership_churn(self):
         """Each step adds a member, or kills, terminates or pauses one. A pause lasts 1.5 session timeouts."""
         random.seed(1)

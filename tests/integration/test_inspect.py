@@ -12,6 +12,8 @@ import tempfile
 import unittest
 from struct import pack, unpack_from
 
+import pytest
+
 from tests.support import record_batch_builder
 from tests.support.cluster import Broker, wait_for
 from tests.support.kafka_client import Conn, text
@@ -267,6 +269,7 @@ class Inspect(unittest.TestCase):
         flip(index, 7)
         self.dump(REBUILDABLE, index)
 
+    @pytest.mark.slow
     def test_random_damage_ends_with_a_status(self):
         rng = random.Random(1)
         targets = [('--cluster-metadata-decoder', self.files('*.log', '__cluster_metadata-0')[0]),

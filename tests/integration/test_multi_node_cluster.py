@@ -183,6 +183,7 @@ class Stopping(Nodes):
 class GrowingCluster(unittest.TestCase):
     """A single node to which brokers are added."""
 
+    @pytest.mark.slow
     def test_internal_topic_is_reported_until_it_has_replicas_and_a_duplicate_exits(self):
         servers = Cluster(1, 'offsets.topic.num.partitions=2').start()
         self.addCleanup(servers.close)

@@ -381,6 +381,7 @@ class Namespaces(unittest.TestCase):
             self.assertGreater(len(logs[0]), 0)
             self.assertTrue(logs[0] == logs[1] == logs[2], 'replicas of h-%d differ' % partition)
 
+    @pytest.mark.slow
     def test_faults(self):
         names = os.environ.get('FAULTS', '').split()
         faults = [getattr(Namespaces, name) for name in names] or list(self.ALL if ROUNDS else self.SHORT)

@@ -68,6 +68,7 @@ class Reassign(unittest.TestCase):
         self.load.wait_more()
         self.verify()
 
+    @pytest.mark.slow
     def test_a_new_replica_is_killed_and_the_controller_too(self):
         targets = self.replace_leaders()
         victim = self.servers.broker(targets[0][0])

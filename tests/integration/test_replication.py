@@ -102,6 +102,7 @@ class Groups(ThreeBrokers):
     def consumed(self):
         return sorted(n for member in self.members for n in member.numbers)
 
+    @pytest.mark.slow
     def test_the_coordinator_dies(self):
         self.produce(0, 1000)
         self.cluster.wait_in_sync('t', 4)

@@ -96,6 +96,7 @@ class Rolling(unittest.TestCase):
         self.assertEqual(self.rebalances(), before, '\n'.join(read(os.path.join(self.servers.root, n + '.stderr')) for n in self.readers))
         self.assertEqual(sorted(rows), sorted(final), 'each record must be consumed once')
 
+    @pytest.mark.slow
     def test_leaders_are_killed(self):
         for _ in range(KILLS):
             leader = self.servers.broker(self.servers.wait_in_sync('h', PARTITIONS)[0]['leader'])

@@ -65,6 +65,7 @@ class SelfHealing(unittest.TestCase):
         self.wait_vacated(cluster, lost)
         self.verify(cluster, before, lost)
 
+    @pytest.mark.slow
     def test_a_drain_outlives_the_console_and_the_controller(self):
         cluster = self.start(RATE_SETTING + '=1')  # The drain cannot finish before the kills.
         before, drained = cluster.placement(), cluster.broker(6)

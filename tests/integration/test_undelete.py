@@ -43,6 +43,7 @@ class Undelete(unittest.TestCase):
         self.assertEqual(c.rows('topic list-deleted'), [])
         c.wait_in_sync('orders', 1)
 
+    @pytest.mark.slow
     def test_commit_during_the_deletion_and_a_lost_partition(self):
         c = self.start(1)
         c.run('topic create orders 2 1')

@@ -120,6 +120,11 @@ def no_sampling(view):
     return ['--sample', '0'] if view == 'brokers' else []
 
 
+def kcat_options(args):
+    """With -e, kcat ends after an empty fetch, which would wait for 500 ms."""
+    return ['-Xfetch.wait.max.ms=50', *args] if '-e' in args else list(args)
+
+
 def free_ports(count):
     """Returns `count` distinct unused ports below the kernel's ephemeral range.
 
@@ -267,7 +272,7 @@ class Broker:
         resources.close(self.disk)
 
     def kcat(self, *args, data=None, seconds=120):
-        done = subprocess.run(['kcat', '-b', self.address] + list(args), input=data, capture_output=True,
+        done = subprocess.run(['kcat', '-b', self.address, *kcat_options(args)], input=data, capture_output=True,
                               timeout=seconds)
         if done.returncode != 0:
             raise AssertionError('kcat %s: %s\nbroker:\n%s' % (' '.join(args), done.stderr.decode(errors='replace'),
@@ -328,7 +333,8 @@ class Cluster:
 
     def kcat(self, *args, data=None, seconds=120):
         settings = ['-X' + setting for setting in self.client_settings]
-        done = subprocess.run(['kcat', '-b', self.bootstrap, *settings, *args], input=data, capture_output=True, timeout=seconds)
+        done = subprocess.run(['kcat', '-b', self.bootstrap, *settings, *kcat_options(args)], input=data, capture_output=True,
+                              timeout=seconds)
         if done.returncode != 0:
             raise AssertionError('kcat %s: %s\n%s' % (' '.join(args), done.stderr.decode(errors='replace'), self.logs()))
         return done.stdout

@@ -15,6 +15,11 @@ os.environ['XDG_CONFIG_HOME'] = os.path.join(STATE.name, 'config')
 NUMBERS = itertools.count()
 
 
+def growing_pauses():
+    """Each look at the screen starts a process, so a long wait looks less often."""
+    return itertools.chain([0.03, 0.05, 0.05, 0.1, 0.1], itertools.repeat(0.2))
+
+
 class Terminal:
     def __init__(self, command, columns=100, rows=30):
         self.socket = 'barnabas-%d-%d' % (os.getpid(), next(NUMBERS))
@@ -43,7 +48,7 @@ class Terminal:
 
     def expect(self, pattern, seconds=60):
         """Waits until a line of the screen matches; returns the match."""
-        end = time.monotonic() + seconds
+        end, pauses = time.monotonic() + seconds, growing_pauses()
         while True:
             shown = self.screen()
             found = re.search(pattern, shown, re.MULTILINE)
@@ -51,14 +56,14 @@ class Terminal:
                 return found
             if time.monotonic() > end:
                 raise AssertionError('the screen never showed %r:\n%s' % (pattern, shown))
-            time.sleep(0.05)
+            time.sleep(next(pauses))
 
     def expect_gone(self, pattern, seconds=20):
-        end = time.monotonic() + seconds
+        end, pauses = time.monotonic() + seconds, growing_pauses()
         while re.search(pattern, self.screen(), re.MULTILINE):
             if time.monotonic() > end:
                 raise AssertionError('the screen still shows %r:\n%s' % (pattern, self.screen()))
-            time.sleep(0.05)
+            time.sleep(next(pauses))
 
     def close(self):
         resources.unregister(self)
