@@ -278,7 +278,8 @@ int main(int argc, char **argv)
     if (os == NULL) {
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
-    hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
+    uint64_t first_half = env_random(os_env(os));
+    hash_set_key(first_half, env_random(os_env(os)));
     bool inspects = (options.dump_log || options.verify) && !options.help;
     int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);
     if (os_is_resolving(os)) { /* A dead name server would delay the exit for many seconds. */

@@ -164,7 +164,9 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
 {
     struct log_dir *dir = log->dir;
     struct compaction *c = mem_zalloc(sizeof *c);
-    const uint64_t secret[2] = {env_random(log->env), env_random(log->env)};
+    uint64_t secret[2];
+    secret[0] = env_random(log->env);
+    secret[1] = env_random(log->env);
     c->path = mem_strdup(log->path);
     c->start_offset = log->local_start;
     c->dirty_offset = d->dirty_offset;

@@ -339,8 +339,8 @@ static void switch_directory(struct log_move *move)
     log_edit_truncation(log)->checkpoint =
         log_is_truncating(log) ? dir_request_checkpoint(log->dir, CHECKPOINT_ALL) : 0;
     if (log->activity->retention.checkpoint != 0) {
-        log_activate(log)->retention.checkpoint =
-            dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        struct log_activity *activity = log_activate(log);
+        activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
     log->set_aside.may_exist = log->set_aside.additions > 0; /* The copies have not expired yet. */
     log->journal_marker = 0;

@@ -109,8 +109,8 @@ static void drop_finished(struct task *task)
     struct log *log = task->log;
     log->saved_local_start = t->saved_start;
     if (task->error == ERR_NO_SPACE) {
-        log_activate(log)->retention.checkpoint =
-            dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        struct log_activity *activity = log_activate(log);
+        activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
     if (task_handle_write_error(task, "delete segments of")) {
         return;
@@ -196,7 +196,8 @@ static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         /* Only the high watermark shows that a tiered log's deleted records were committed. */
-        log_activate(log)->retention.checkpoint = dir_request_checkpoint(
+        struct log_activity *activity = log_activate(log);
+        activity->retention.checkpoint = dir_request_checkpoint(
             log->dir, CHECKPOINT_START | (log->config->tiered ? CHECKPOINT_HIGH_WATERMARK : 0));
         /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
          * now too, because on a full disk it runs without the checkpoint. */
