@@ -14,6 +14,7 @@ import re
 import sys
 
 import checks_complexity
+import checks_determinism
 import checks_python
 import checks_headers
 import checks_layering
@@ -65,7 +66,7 @@ def run(root, build=None):
     tree = Tree(root, build)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
               + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
-              + checks_complexity.CHECKS + checks_headers.CHECKS)
+              + checks_complexity.CHECKS + checks_determinism.CHECKS + checks_headers.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS + checks_complexity.MODULE_CHECKS
     exceptions = Exceptions(tree)

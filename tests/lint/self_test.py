@@ -304,6 +304,15 @@ class LintTest(unittest.TestCase):
         self.add("broker/high/high.c", '#if 0\n#include "high.h"\n#endif\n')
         self.expect(("include", "broker/high/high.c", 10))
 
+    def test_order_of_effects(self):
+        unordered = ["f(draw(), draw());", "x = draw() + (a ? draw() : 0);", "int v[] = {draw(), draw()};",
+                     "v[draw()] = a ? draw() : 0;", "f(a && draw(), b || env_post());", "if (draw() < draw()) { f(); }"]
+        ordered = ["x = draw(draw());", "x = draw() ? draw() : draw();", "f(draw() && draw(), g());",
+                   "if (draw()) { draw(); } else { draw(); }", "for (x = draw(); draw(); draw()) { draw(); }"]
+        self.write("tests/sim/draw.c", "int draw(void)\n{\n    return rng_next();\n}\n")
+        self.write("tests/sim/use.c", "void use(void)\n{\n    " + "\n    ".join(unordered + ordered) + "\n}\n")
+        self.expect(*[("effect-order", "tests/sim/use.c", 3 + i) for i in range(len(unordered))])
+
     def test_console_includes_broker(self):
         self.write("console/main.c", '#include "broker/high/high.h"\n')
         self.expect(("include", "console/main.c", 1))
