@@ -27,6 +27,7 @@ struct checker {
     struct tracked_log logs[TRACKED_LOGS_MAX];
     int log_count;
     struct cursor cursors[SERVERS_MAX][TRACKED_LOGS_MAX];
+    bool is_present[SERVERS_MAX][TRACKED_LOGS_MAX]; /* The replica existed at the last check. */
     struct isr_checker isr;
     struct statistics_checker statistics[SERVERS_MAX];
     int64_t next_check_us; /* Time of the next check of partition replicas. */
@@ -246,12 +247,37 @@ static int64_t retained_high_watermark(const struct replica *replica)
     return exempt(EXEMPT_DAMAGED_TAIL, may_truncate) ? tail->first_offset : high;
 }
 
+/* Returns the offset below which the high watermark must not fall in this leader epoch. */
+static int64_t lowest_next_high_watermark(const struct replica *replica,
+                                          const struct server *server, int tracked)
+{
+    int64_t high = replica_high_watermark(replica);
+    /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
+     * crash, a tiered log may have kept only its local start, and no leader epoch. */
+    const struct log *log = replica_log(replica);
+    int64_t first = log_last_epoch(log) < 0 ? log_local_start(log) : log_start(log);
+    /* A follower that has lost the segment with its high watermark has no committed record left.
+     * Its log restarts if the remaining ones diverge. So does that of an elected leader that still
+     * copies. */
+    bool may_restart = high < log_local_start(log) && !replica->leading &&
+                       faults_has_lost_segment(server, tracked);
+    bool may_fall = high <= first || may_restart;
+    if (may_fall && high > 0) {
+        exemption_count(EXEMPT_RESTARTING_LOG);
+    }
+    return may_fall ? 0 : retained_high_watermark(replica);
+}
+
 static void check_replica(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
     struct checker *checker = visit->checker;
     int at = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
-    if (at < 0 || replica_log(replica) == NULL || log_failed(replica_log(replica))) {
+    if (at < 0) {
+        return;
+    }
+    checker->is_present[visit->server->id - 1][at] = true;
+    if (replica_log(replica) == NULL || log_failed(replica_log(replica))) {
         return;
     }
     struct cursor *cursor = cursor_of(checker, visit->server, at);
@@ -281,20 +307,7 @@ static void check_replica(void *ctx, struct replica *replica)
                restores_is_pending(checker_committed_image(checker), replica_topic_id(replica)))) {
         return; /* Nothing is committed until the topic opens to clients. */
     }
-    /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
-     * crash, a tiered log may have kept only its local start, and no leader epoch. */
-    const struct log *log = replica_log(replica);
-    int64_t first = log_last_epoch(log) < 0 ? log_local_start(log) : log_start(log);
-    /* A follower that has lost the segment with its high watermark has no committed record left.
-     * Its log restarts if the remaining ones diverge. So does that of an elected leader that still
-     * copies. */
-    bool may_restart = high < log_local_start(log) && !replica->leading &&
-                       faults_has_lost_segment(visit->server, at);
-    bool may_fall = high <= first || may_restart;
-    if (may_fall && high > 0) {
-        exemption_count(EXEMPT_RESTARTING_LOG);
-    }
-    cursor->high = may_fall ? 0 : retained_high_watermark(replica);
+    cursor->high = lowest_next_high_watermark(replica, visit->server, at);
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
@@ -361,6 +374,21 @@ static void each_replica(struct checker *checker, void (*each)(void *ctx, struct
         struct visit visit = {checker, &checker->u->servers[i]};
         if (has_replicas(visit.server)) {
             replicas_each(visit.server->broker->replicas, each, &visit);
+        }
+    }
+}
+
+/* The cursors forget deleted replicas, because it depends on the allocator whether a new replica
+ * gets the same address. */
+static void check_replicas(struct checker *checker)
+{
+    memset(checker->is_present, 0, sizeof checker->is_present);
+    each_replica(checker, check_replica);
+    for (int i = 0; i < checker->u->server_count; i++) {
+        for (int at = 1; at < checker->log_count; at++) {
+            if (!checker->is_present[i][at]) {
+                checker->cursors[i][at].replica = NULL;
+            }
         }
     }
 }
@@ -485,7 +513,7 @@ void checker_step(struct checker *checker)
     }
     if (sim_now_us(run->sim) >= checker->next_check_us) {
         checker->next_check_us = sim_now_us(run->sim) + CHECK_INTERVAL_US;
-        each_replica(checker, check_replica);
+        check_replicas(checker);
         each_replica(checker, check_leader);
         for (int i = 0; i < run->server_count; i++) {
             statistics_check(&checker->statistics[i], &run->servers[i]);
