@@ -74,42 +74,6 @@ function(program name)
   target_link_libraries(${name} PRIVATE barnabas_flags ${P_USES} ${P_LINKS})
 endfunction()
 
-# unity_group(MODULE NUMBER FILE...)
-#
-# Compiles the files as one translation unit. An edit can add a clash of names, so it makes CMake form the groups again.
-function(unity_group module number)
-  set_target_properties(${module} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  set_source_files_properties(${ARGN} TARGET_DIRECTORY ${module} PROPERTIES UNITY_GROUP ${number})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
-endfunction()
-
-# Groups the files of the modules that have been declared so far. Starting the compiler and parsing the headers otherwise takes
-# over a quarter of the build.
-function(enable_unity_build)
-  get_property(modules GLOBAL PROPERTY BARNABAS_MODULES)
-  list(TRANSFORM modules REPLACE "[|].*" "")
-  set(lines "")
-  foreach(module IN LISTS modules)
-    get_target_property(sources ${module} SOURCES)
-    get_target_property(folder ${module} SOURCE_DIR)
-    string(APPEND lines ${module})
-    foreach(source IN LISTS sources)
-      get_filename_component(source ${source} ABSOLUTE BASE_DIR ${folder})
-      get_source_file_property(is_generated ${source} TARGET_DIRECTORY ${module} GENERATED)
-      if(NOT is_generated)
-        string(APPEND lines ";${source}")
-      endif()
-    endforeach()
-    string(APPEND lines "\n")
-  endforeach()
-  set(script ${PROJECT_SOURCE_DIR}/common/unity_groups.py)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
-  file(WRITE ${PROJECT_BINARY_DIR}/module_sources.txt "${lines}")
-  execute_process(COMMAND ${Python3_EXECUTABLE} ${script} ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/module_sources.txt
-    OUTPUT_VARIABLE groups COMMAND_ERROR_IS_FATAL ANY)
-  cmake_language(EVAL CODE "${groups}")
-endfunction()
-
 # Writes modules.txt, from which tests/lint checks the dependencies between modules. Each line has the form
 # name|folder|dependencies|library file.
 function(write_module_table)

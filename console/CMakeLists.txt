@@ -42,12 +42,5 @@ module(console_ui FOLDERS ui USES console_journal console_views)
 module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
-# Tests replace the clock and the admin client at link time, so each needs an object file of its own.
-set_source_files_properties(model/clock.c cluster/admin_client.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-if(BARNABAS_UNITY) # Most files of these modules use the same static names, so they cannot be compiled together.
-  target_precompile_headers(console_kinds PRIVATE <string.h> actions/engine/action_ops.h)
-  target_precompile_headers(console_views PRIVATE <string.h> ui/views/view.h)
-endif()
-
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 install(TARGETS barnabas RUNTIME DESTINATION bin COMPONENT barnabas)

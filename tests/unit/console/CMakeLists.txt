@@ -75,7 +75,7 @@ foreach(test test_console_transactions test_console_damage test_console_broker_s
     USES console_kinds console_actions console_responses console_recording console_model wire base)
 endforeach()
 
-# Some tests replace the admin client with a fake. The command table and a unity build link
+# Some tests replace the admin client with a fake. The command table links
 # the real client too, so the first definition must win.
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_poller
