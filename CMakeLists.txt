@@ -5,6 +5,8 @@ set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+# CMake would otherwise pad the library search path of a built program with an empty entry, which means the current directory.
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
 option(BARNABAS_BROKER "Build barnabasd, the broker" ON)
 option(BARNABAS_TESTS "Build the tests (most need the broker, cmocka and librdkafka)" OFF)
