@@ -28,7 +28,7 @@ if(BARNABAS_SANITIZE)
   endif()
 endif()
 # The tests are about 300 programs, which gold links in a third of the time. Release builds keep the default linker.
-if(BARNABAS_TESTS AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   include(CheckLinkerFlag)
   check_linker_flag(C -fuse-ld=gold HAVE_GOLD_LINKER)
   if(HAVE_GOLD_LINKER)
@@ -41,6 +41,43 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_AR)
   set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
   set(CMAKE_C_ARCHIVE_FINISH "")
 endif()
+
+# Paths are made relative so that all checkouts share their cached objects. In depend mode, a miss does not preprocess twice.
+# The sloppiness settings are those that ccache requires for precompiled headers.
+find_program(CCACHE_PROGRAM ccache)
+if(BARNABAS_CCACHE AND CCACHE_PROGRAM AND NOT CMAKE_C_COMPILER_LAUNCHER)
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_DEPEND=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
+  add_compile_options(-fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.)
+endif()
+
+if(BARNABAS_PRECOMPILE)
+  # For a target with other flags, such as those of ncurses, gcc reads the ordinary header instead.
+  set(CMAKE_PCH_WARN_INVALID OFF)
+  file(CONFIGURE OUTPUT generated/prelude.c CONTENT "")
+  add_library(prelude OBJECT ${PROJECT_BINARY_DIR}/generated/prelude.c)
+  target_link_libraries(prelude PRIVATE barnabas_flags)
+  target_precompile_headers(prelude PRIVATE <common/base/prelude.h>)
+endif()
+
+function(use_precompiled_prelude target)
+  if(BARNABAS_PRECOMPILE)
+    target_precompile_headers(${target} REUSE_FROM prelude)
+  endif()
+endfunction()
+
+# optimize_targets(TARGET...)
+#
+# Compiles the targets with -O1. A target may be absent, because the broker and the tests are optional.
+function(optimize_targets)
+  foreach(target IN LISTS ARGN)
+    if(TARGET ${target})
+      target_compile_options(${target} PRIVATE -O1)
+    elseif(BARNABAS_BROKER AND BARNABAS_TESTS)
+      message(FATAL_ERROR "BARNABAS_OPTIMIZED_TARGETS names ${target}, which is not a target. Correct or remove the name.")
+    endif()
+  endforeach()
+endfunction()
 
 # module(NAME [FOLDERS ...] [SOURCES ...] [USES ...] [LINKS ...])
 #
@@ -58,6 +95,7 @@ function(module name)
   endif()
   add_library(${name} STATIC ${M_SOURCES})
   target_link_libraries(${name} PUBLIC barnabas_flags ${M_USES} PRIVATE ${M_LINKS})
+  use_precompiled_prelude(${name})
   list(GET M_FOLDERS 0 folder)
   get_filename_component(folder ${folder} ABSOLUTE)
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${folder})
@@ -72,6 +110,7 @@ function(program name)
   cmake_parse_arguments(P "" "" "SOURCES;USES;LINKS" ${ARGN})
   add_executable(${name} ${P_SOURCES})
   target_link_libraries(${name} PRIVATE barnabas_flags ${P_USES} ${P_LINKS})
+  use_precompiled_prelude(${name})
 endfunction()
 
 # Writes modules.txt, from which tests/lint checks the dependencies between modules. Each line has the form

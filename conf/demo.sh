@@ -23,7 +23,7 @@ cd "$(dirname "$0")/.." || exit 1
 
 BROKERS='1 2 3'
 SPARE=4 # A broker that is no voter, and starts only on request.
-PROGRAM=build/release/broker/barnabasd
+PROGRAM=build/dev/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
 TIERED=
@@ -188,8 +188,8 @@ cleanup() {
 }
 
 build() {
-    with_progress 'Configuring the build' cmake --preset release || exit 1
-    with_progress 'Building Barnabas' cmake --build --preset release --target barnabasd barnabas || exit 1
+    with_progress 'Configuring the build' cmake --preset demo || exit 1
+    with_progress 'Building Barnabas' cmake --build --preset demo || exit 1
 }
 
 # Prints the process that listens on a port as "name (pid N)", or nothing if the port is free.
@@ -234,7 +234,7 @@ start_brokers() {
     print_line "brokers  $(addresses)"
     print_line "metrics  http://127.0.0.1:$(metrics_port 1)/metrics, and ports $(metrics_port 2) and $(metrics_port 3)"
     print_line "To see a failover, run in a second terminal: conf/demo.sh kill 2, then conf/demo.sh start 2"
-    print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
+    print_line "To open another console: build/dev/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }
 
 create_topics() {
@@ -273,7 +273,7 @@ start_shop() {
     python3 -B conf/demo/shop.py "$(addresses)" "${configs[@]}" </dev/null >"$WORK/shop.log" 2>&1 &
 }
 
-console() { build/release/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[@]}" "$@"; }
+console() { build/dev/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[@]}" "$@"; }
 
 # Succeeds if every partition of "orders" has a full ISR and a committed offset, and both of its consumers have an assignment.
 is_steady() {

@@ -1,12 +1,12 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# unit_test(NAME SOURCES ... USES ... LINKS ...) declares a cmocka program and registers it with ctest.
-# A source whose name does not start with test_ is a fixture, and is compiled once for all the tests that list it.
-function(unit_test name)
+# test_program(NAME SOURCES ... USES ... LINKS ...) declares a program. A source whose name does not start with test_ or fuzz_
+# is a fixture, and is compiled once for all the programs that list it.
+function(test_program name)
   cmake_parse_arguments(T "" "" "SOURCES;USES;LINKS" ${ARGN})
   set(sources)
   foreach(source ${T_SOURCES})
-    if(source MATCHES "^test_")
+    if(source MATCHES "(^|/)(test|fuzz)_[^/]*$")
       list(APPEND sources ${source})
       continue()
     endif()
@@ -16,10 +16,17 @@ function(unit_test name)
     if(NOT TARGET ${fixture})
       add_library(${fixture} OBJECT ${path})
       target_link_libraries(${fixture} PRIVATE barnabas_flags ${T_USES} PkgConfig::CMOCKA)
+      use_precompiled_prelude(${fixture})
     endif()
     list(APPEND sources $<TARGET_OBJECTS:${fixture}>)
   endforeach()
-  program(${name} SOURCES ${sources} USES ${T_USES} test_rng LINKS ${T_LINKS} PkgConfig::CMOCKA)
+  program(${name} SOURCES ${sources} USES ${T_USES} LINKS ${T_LINKS})
+endfunction()
+
+# unit_test(NAME SOURCES ... USES ... LINKS ...) declares a cmocka program and registers it with ctest.
+function(unit_test name)
+  cmake_parse_arguments(T "" "" "SOURCES;USES;LINKS" ${ARGN})
+  test_program(${name} SOURCES ${T_SOURCES} USES ${T_USES} test_rng LINKS ${T_LINKS} PkgConfig::CMOCKA)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
   if(CMAKE_CROSSCOMPILING_EMULATOR)
@@ -33,6 +40,12 @@ foreach(dir support unit broker real_and_simulated_io sim fuzz bench/log
   set(CMAKE_DIRECTORY_LABELS ${dir})
   add_subdirectory(${dir})
 endforeach()
+
+# The programs that the Python tests run; see support/programs.py.
+add_custom_target(test_programs)
+add_dependencies(test_programs barnabasd barnabas console_driver mock_cluster generate_tls_files sequence_producer history_producer
+  transaction_producer network_fault_injector clock_shifter disk_failure_injector heap_usage_reporter name_server_stub
+  test_object_store write_log_for_kafka read_log_from_kafka)
 
 unset(CMAKE_DIRECTORY_LABELS)
 add_test(NAME mutants_apply COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run.py --check)

@@ -28,15 +28,15 @@ def readme_script():
 
 def create_checkout(work):
     """Fills `work` with the parts of a built checkout that the README's commands use."""
-    for folder in ('bin', 'conf', 'tests', 'build/release/broker', 'build/release/console'):
+    for folder in ('bin', 'conf', 'tests', 'build/dev/broker', 'build/dev/console'):
         (work / folder).mkdir(parents=True)
     for path in ('README.md', 'LICENSE', 'broker', 'conf/demo.sh', 'conf/demo'):
         (work / path).symlink_to(ROOT / path)
     for stub in ('bin/cmake', 'tests/run.sh'):
         (work / stub).symlink_to(shutil.which('true'))
     (work / 'conf/debian_packages.sh').write_text((ROOT / 'conf/debian_packages.sh').read_text() + 'packages_need() { :; }\n')
-    (work / 'build/release/broker/barnabasd').symlink_to(BARNABASD)
-    (work / 'build/release/console/barnabas').symlink_to(BARNABAS)
+    (work / 'build/dev/broker/barnabasd').symlink_to(BARNABASD)
+    (work / 'build/dev/console/barnabas').symlink_to(BARNABAS)
 
 
 def test_readme_commands():
