@@ -34,6 +34,20 @@ function(unit_test name)
   endif()
 endfunction()
 
+# unsanitized_test(NAME) makes tests/run.sh --all run the test from the release build.
+add_custom_target(unsanitized_tests)
+function(unsanitized_test name)
+  add_dependencies(unsanitized_tests ${name})
+  set_property(TEST ${name} APPEND PROPERTY LABELS unsanitized)
+endfunction()
+
+# exhaustive_test(NAME) is for a test that computes for minutes under sanitizers. Only tests/long.sh runs it that way, and the
+# quick suite leaves it out.
+function(exhaustive_test name)
+  unsanitized_test(${name})
+  set_property(TEST ${name} APPEND PROPERTY LABELS exhaustive)
+endfunction()
+
 # Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.
 foreach(dir support unit broker real_and_simulated_io sim fuzz bench/log
     bench/failover bench/placement bench/suite integration console service lint)

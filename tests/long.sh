@@ -6,7 +6,7 @@
 #   fuzz         every fuzzer; failing inputs are saved in build/fuzz/found
 #   sim          many simulator seeds
 #   mutants      every deliberate fault in tests/mutants must be caught
-#   exhaustive   the tests in tests/exhaustive_tests.sh and the simulator under sanitizers, and test_request_work under Valgrind
+#   exhaustive   the C tests labelled "exhaustive" and the simulator under sanitizers, and test_request_work under Valgrind
 #   clang        a build of everything with clang, with warnings as errors
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)

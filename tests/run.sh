@@ -1,104 +1,107 @@
 #!/usr/bin/env bash
-# Installs missing Debian packages, builds Barnabas and runs its tests.
+# Installs missing Debian packages, builds Barnabas and runs its tests. CTest runs the C tests, and pytest the others.
 #
-#   tests/run.sh              unit, broker, integration, console and short simulator tests, from one build
-#   tests/run.sh CTEST_ARG... a selection of tests, such as "-R quorum" or "-L unit" (labels are folder names)
-#   tests/run.sh --all        the tests under sanitizers, and the stages in run_all below; needs root and Debian 12
-#   tests/run.sh --coverage   the quick tests, then line coverage; the report is build/coverage/report/index.html
+#   tests/run.sh                        the quick suite, built in build/dev like the demo
+#   tests/run.sh PATH [PYTEST_ARG...]   the Python tests in a file or folder; PATH::NAME selects one test
+#   tests/run.sh CTEST_ARG...           some C tests, such as "-R quorum" or "-L unit" (labels are folder names)
+#   tests/run.sh --all                  all that a change must pass, as listed in run_all below; needs root and Debian 12
+#   tests/run.sh --coverage             the quick suite, then line coverage; the report is build/coverage/report/index.html
 #
-# Exit status: 0 if all passed, 1 if a test failed, 2 if packages cannot be installed.
+# Exit status: 0 if all passed, 1 if a build or a test failed, 2 if packages cannot be installed.
 # With CI=true, compiler warnings are errors and a skipped test is a failure.
-set -u
+set -u -o pipefail
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
-. tests/exhaustive_tests.sh
 
-WERROR=${BARNABAS_WERROR:-OFF}
-[ "${CI:-}" != true ] || WERROR=ON
-PASSED=0
+export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
+[ "${CI:-}" != true ] || BARNABAS_WERROR=ON
+CORES=$(nproc)
 FAILED=()
-SKIPPED=()
-STAGES=()
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
 trap 'rm -rf "$WORK"' EXIT
-LOG=$WORK/log
 
-# Configures and builds the CMake preset $1, and exits on failure.
+# install_packages [NAME...]: installs these packages and those of the quick suite, or exits.
+install_packages() {
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos || exit 2
+}
+
+# build PRESET [TARGET...]: configures and builds, or exits.
 build() {
-    cmake --preset "$1" -DBARNABAS_WERROR="$WERROR" >"$LOG" 2>&1 || { cat "$LOG" >&2; exit 1; }
-    cmake --build --preset "$1" || exit 1
+    cmake --preset "$1" -DBARNABAS_TESTS=ON -DBARNABAS_WERROR="${BARNABAS_WERROR:-OFF}" >/dev/null &&
+        ninja -C "build/$1" "${@:2}" || exit 1
 }
 
-# Runs ctest with several tests per core, because tests with real brokers mostly wait.
-# Usage: run_ctest PRESET JOBS_PER_CORE [CTEST_ARG...]
+# run_ctest PRESET [CTEST_ARG...]
 run_ctest() {
-    local name result status
-    UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1} \
-        ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j "$(($2 * $(nproc)))" "${@:3}" 2>&1 | tee "$LOG"
-    status=${PIPESTATUS[0]}
-    while read -r name result; do
-        case $result in
-        Passed) PASSED=$((PASSED + 1)) ;;
-        Skipped) SKIPPED+=("$name") ;;
-        *) FAILED+=("$name") ;;
-        esac
-    done < <(sed -nE 's/^ *[0-9]+\/[0-9]+ Test +#[0-9]+: ([^ ]+) [ .*]*([A-Za-z]+).*/\1 \2/p' "$LOG")
-    [ "$status" -eq 0 ] || [ "${#FAILED[@]}" -gt 0 ] || FAILED+=(ctest)
+    ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j $((CORES + 1)) "${@:2}" | tee "$WORK/ctest.log" || return
+    [ "${CI:-}" != true ] || ! grep -F '(Skipped)' "$WORK/ctest.log"
 }
 
-# Runs a stage, which is a command under tests/ that exits with 0, or with 77 if it cannot run on this machine. Its output
-# is printed when it ends, because other stages may be running.
-run_stage() {
-    local status started=$SECONDS output=$WORK/output.$BASHPID
-    echo "Running tests/$1 (after $SECONDS s)"
-    tests/$1 >"$output" 2>&1
-    status=$?
-    echo "$status $1" >>"$WORK/results"
-    printf 'tests/%s ended with status %d in %d s\n%s\n' "$1" "$status" $((SECONDS - started)) "$(cat "$output")"
+# run_pytest PRESET [PYTEST_ARG...]
+run_pytest() {
+    BARNABAS_BUILD=build/$1 pytest-3 "${@:2}"
 }
 
-# Starts stages that run one after another in the background. Usage: start_stages NICENESS STAGE...
-start_stages() {
-    local stage
-    STAGES+=("${@:2}")
+# step COMMAND...: runs the command. A failure is reported at the end, so that the remaining steps still run.
+step() {
+    echo "After $SECONDS s: $*"
+    "$@" || FAILED+=("$*")
+}
+
+report_failures() {
+    [ "${#FAILED[@]}" -eq 0 ] || printf 'Failed: %s\n' "${FAILED[@]}"
+    [ "${#FAILED[@]}" -eq 0 ]
+}
+
+# start_background NICENESS COMMAND...: tests with real nodes mostly wait, so steps that only compute run beside them.
+start_background() {
+    : >"$WORK/background.log"
     (
         trap 'exit 130' INT # A background job would otherwise ignore SIGINT, and so would its tests.
-        [ "$1" -eq 0 ] || renice -n "$1" -p "$BASHPID" >/dev/null
-        for stage in "${@:2}"; do
-            run_stage "$stage"
-        done
-    ) &
+        renice -n "$1" -p "$BASHPID" >/dev/null
+        FAILED=()
+        "${@:2}"
+        report_failures
+    ) >>"$WORK/background.log" 2>&1 &
+    BACKGROUND_PID=$! BACKGROUND_COMMAND=${*:2}
 }
 
-# Waits for all stages and counts their results. A stage without a result has failed.
-finish_stages() {
-    local stage
-    wait
-    for stage in "${STAGES[@]}"; do
-        if grep -sqxF "0 $stage" "$WORK/results"; then
-            PASSED=$((PASSED + 1))
-        elif grep -sqxF "77 $stage" "$WORK/results"; then
-            SKIPPED+=("tests/$stage")
-        else
-            FAILED+=("tests/$stage")
-        fi
-    done
+# Shows the output of the background steps until they end.
+finish_background() {
+    tail -n +1 -f --pid "$BACKGROUND_PID" "$WORK/background.log"
+    wait "$BACKGROUND_PID" || FAILED+=("$BACKGROUND_COMMAND")
 }
 
-# Tests with real brokers mostly wait, so the stages that only compute run beside them at the lowest priority. Those stages
-# must have no time limits. No two stages may build in the same directory at once.
+quick_c_tests() {
+    ninja -C "build/$1" --quiet || exit 1
+    step run_ctest "$1" -LE 'slow|exhaustive'
+}
+
+run_quick() {
+    build "$1" test_programs
+    start_background 5 quick_c_tests "$1"
+    step run_pytest "$1" tests -m 'not slow and not interop and not long' -n $((3 * CORES)) --maxprocesses 16
+    finish_background
+}
+
+# These run at the lowest priority, so they must have no time limits. They must not build in build/release either.
+seeds_and_static_analysis() {
+    step tests/sim/compare_builds.py build/{release,asan}/tests/sim/sim
+    step tests/lint/clang_tidy.py
+    step tests/sim/run_seeds.sh build/release/tests/sim/sim
+}
+
 run_all() {
-    local builder
-    build asan
-    start_stages 19 'lint/compiler_warnings.sh release' broker/run_release_tests.sh sim/run_seeds.sh 'integration/tsan.sh --build' \
-        'lint/console_only_build.sh --build'
-    builder=$!
-    run_ctest asan 2 -E "$EXHAUSTIVE_PATTERN"
-    start_stages 0 'interop/run.sh --short'
-    wait "$builder"
-    start_stages 19 lint/clang_tidy.sh
-    start_stages 0 service/systemd_container.sh integration/tsan.sh integration/check_demo_script.sh lint/console_only_build.sh
-    finish_stages
+    step build asan
+    step build release installed_files sim unsanitized_tests
+    step run_ctest asan -LE exhaustive
+    step run_ctest release -L unsanitized
+    start_background 19 seeds_and_static_analysis
+    step tests/mutants/run.py --build build/release --sample 12
+    step tests/lint/console_only_build.sh
+    step tests/integration/tsan.sh
+    step run_pytest asan tests -n $((2 * CORES + 1)) --maxprocesses 16 --durations 20
+    finish_background
 }
 
 case ${1:-} in
@@ -106,29 +109,32 @@ case ${1:-} in
     sed -n '2,/^set/s/^# \?//p' tests/run.sh
     exit 0
     ;;
+'')
+    install_packages
+    run_quick dev
+    ;;
 --all)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
+    install_packages $PACKAGES_TEST_ALL
     run_all
     ;;
 --coverage)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST gcovr && packages_unpack_kerberos || exit 2
+    install_packages gcovr
     build coverage
     find build/coverage -name '*.gcda' -delete
-    run_ctest coverage 4 -LE slow
-    start_stages 0 coverage.py
-    finish_stages
+    run_quick coverage
+    step tests/coverage.py
+    ;;
+-*)
+    install_packages
+    build dev
+    step run_ctest dev "$@"
     ;;
 *)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2
-    build dev
-    [ $# -gt 0 ] || set -- -LE slow
-    run_ctest dev 4 "$@"
+    install_packages
+    build dev test_programs
+    step run_pytest dev "$@"
     ;;
 esac
 
-[ "${#SKIPPED[@]}" -eq 0 ] || printf 'Skipped: %s\n' "${SKIPPED[@]}"
-[ "${CI:-}" != true ] || FAILED+=("${SKIPPED[@]}")
-[ "${#FAILED[@]}" -eq 0 ] || printf 'Failed: %s\n' "${FAILED[@]}"
 echo "Finished in $SECONDS s"
-echo "$PASSED passed, ${#FAILED[@]} failed"
-[ "${#FAILED[@]}" -eq 0 ]
+report_failures && echo 'All steps passed.'

@@ -58,8 +58,7 @@ def test_every_mutant_is_caught():
 
 @pytest.mark.exhaustive
 def test_exhaustive_tests_under_sanitizers():
-    pattern = subprocess.check_output(['bash', '-c', '. tests/exhaustive_tests.sh && echo -n "$EXHAUSTIVE_PATTERN"'], cwd=ROOT, text=True)
-    run('ctest', '--test-dir', ASAN_BUILD, '--output-on-failure', '--no-tests=error', '-j', len(os.sched_getaffinity(0)), '-R', pattern)
+    run('ctest', '--test-dir', ASAN_BUILD, '--output-on-failure', '--no-tests=error', '-j', len(os.sched_getaffinity(0)), '-L', 'exhaustive')
 
 
 @pytest.mark.exhaustive

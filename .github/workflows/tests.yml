@@ -26,11 +26,12 @@ jobs:
           - name: Quick tests
             command: tests/run.sh
           - name: Compiler warnings and clang-tidy
-            command: tests/lint/compiler_warnings.sh && tests/lint/clang_tidy.sh
+            command: tests/lint/compiler_warnings.sh && tests/lint/clang_tidy.py
           - name: AddressSanitizer and UndefinedBehaviorSanitizer
             command: >-
-              . tests/exhaustive_tests.sh && cmake --preset asan && cmake --build --preset asan &&
-              ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -E "$EXHAUSTIVE_PATTERN"
+              cmake --preset asan && cmake --build --preset asan &&
+              ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -LE exhaustive &&
+              BARNABAS_BUILD=build/asan pytest-3 tests/integration tests/console -n "$(nproc)" -m 'not interop and not long'
           - name: ThreadSanitizer
             command: tests/integration/tsan.sh
     runs-on: ubuntu-24.04

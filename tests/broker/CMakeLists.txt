@@ -89,7 +89,7 @@ if(NOT BARNABAS_SANITIZE)
   unit_test(test_request_work SOURCES test_request_work.c ${generated_requests} USES server simenv)
   set_property(TEST test_request_work APPEND PROPERTY LABELS slow)
 endif()
-# See tests/exhaustive_tests.sh.
-set_tests_properties(test_alter_replica_log_dirs test_metadata_disk_full PROPERTIES LABELS slow)
+exhaustive_test(test_alter_replica_log_dirs)
+exhaustive_test(test_metadata_disk_full)
 # This test simulates ten hours, which takes minutes under sanitizers, so it starts first.
 set_tests_properties(test_metadata_disk_full PROPERTIES TIMEOUT 900 COST 100)

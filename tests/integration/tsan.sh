@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the durability, failover, TLS, network-thread and OS-layer tests under ThreadSanitizer. A report makes the process
-# exit with code 66, which fails the test. With --build, the script only compiles.
+# exit with code 66, which fails the test.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 PROGRAMS="$(ls tests/unit/os/test_os_*.c | sed 's/\.c$//') tests/real_and_simulated_io/test_env_real"
@@ -10,7 +10,6 @@ if ! LOG=$({ cmake --preset tsan && cmake --build --preset tsan --target barnaba
     tail -n 20 <<<"$LOG"
     exit 1
 fi
-[ "${1:-}" != --build ] || exit 0
 export TSAN_OPTIONS="halt_on_error=1 exitcode=66 second_deadlock_stack=1"
 status=0
 BARNABAS_BUILD=build/tsan BARNABAS=build/release/console/barnabas \

@@ -10,6 +10,7 @@ unit_test(test_group_edge_cases SOURCES test_group_edge_cases.c ${fixture} USES 
 unit_test(test_group_chaos SOURCES test_group_chaos.c ${fixture} USES ${uses})
 unit_test(test_group_txn_offsets SOURCES test_group_txn_offsets.c ${fixture} USES ${uses})
 unit_test(test_group_memory SOURCES test_group_memory.c ${fixture} USES ${uses})
+unsanitized_test(test_group_memory) # It measures glibc's allocator.
 unit_test(test_task_assignor SOURCES test_task_assignor.c USES group_coordinator)
 unit_test(test_assignors SOURCES test_assignors.c USES group_coordinator)
 target_compile_definitions(test_assignors PRIVATE KAFKA_RESULTS="${CMAKE_CURRENT_SOURCE_DIR}/uniform_assignments.txt")

@@ -177,7 +177,7 @@ static void test_charges_match_the_heap(void **state)
                                                      add_pending_member,  add_consumer_group,
                                                      add_consumer_member, add_pattern};
     if (mallinfo2().uordblks == 0) {
-        skip(); /* A sanitizer has replaced the allocator; see run_release_tests.sh. */
+        skip(); /* A sanitizer has replaced the allocator. CI also runs the release build. */
     }
     for (size_t kind = 0; kind < sizeof adders / sizeof adders[0]; kind++) {
         struct fixture *f = start(BUDGET_BYTES, NULL);

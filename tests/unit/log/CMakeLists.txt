@@ -50,5 +50,4 @@ program(read_log_from_kafka SOURCES read_log_from_kafka.c USES log simenv env wi
 if(NOT CMAKE_CROSSCOMPILING_EMULATOR)
   set_tests_properties(test_log_crash_points test_log_random_ops PROPERTIES TIMEOUT 900)
 endif()
-# See tests/exhaustive_tests.sh.
-set_tests_properties(test_log_crash_points PROPERTIES LABELS slow)
+exhaustive_test(test_log_crash_points)
