@@ -3,7 +3,11 @@
 #include "broker/api/handlers.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/reflection.h"
 
 enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };

@@ -5,7 +5,8 @@
 #include "broker/config/broker_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 
 #define KEY "cordoned.log.dirs"
 

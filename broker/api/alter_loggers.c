@@ -5,7 +5,7 @@
 #include "broker/api/handlers.h"
 #include "broker/env/audit.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 
 typedef struct incremental_alter_configs_request_resource request_resource;
 typedef struct incremental_alter_configs_response_response resource_result;

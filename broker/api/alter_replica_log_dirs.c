@@ -10,7 +10,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/env/audit.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
 
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)

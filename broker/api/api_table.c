@@ -2,7 +2,7 @@
  * are those of Kafka 4.4.0, and their order on a connection. ApiVersions advertises exactly these
  * APIs, but the private ones at the end only to the console. */
 #include "broker/api/handlers.h"
-#include "common/wire/messages.h"
+#include "common/wire/message_keys.h"
 
 /* The checks with an operation take optional fields of struct access_check as further arguments. */
 /* clang-format off */

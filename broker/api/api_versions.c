@@ -9,7 +9,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/telemetry/subscription.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
 
 /* Clients send telemetry requests for as long as they are advertised, even without a subscription.
  * Kafka advertises them only if it has a plug-in that receives the metrics. */

@@ -7,7 +7,8 @@
 #include "broker/telemetry/subscription.h"
 #include "broker/telemetry/telemetry.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/get_telemetry_subscriptions.h"
+#include "common/wire/messages/push_telemetry.h"
 
 struct telemetry_job {
     struct client_job base;

@@ -6,7 +6,8 @@
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/delegation_token.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/create_delegation_token.h"
+#include "common/wire/messages/describe_delegation_token.h"
 #include "common/wire/principal_text.h"
 
 /* A client must have proved its identity, and not with a token, which could otherwise be made to

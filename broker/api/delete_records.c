@@ -8,7 +8,7 @@
 #include "broker/api/handlers.h"
 #include "broker/env/audit.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/delete_records.h"
 
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */

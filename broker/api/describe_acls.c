@@ -2,7 +2,7 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_acls.h"
 
 struct listing {
     struct describe_acls_response *response;

@@ -2,6 +2,7 @@
 #include "broker/api/handlers.h"
 #include "broker/tier/catalog.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_backup.h"
 
 static void on_backup_described(void *ctx, const struct describe_backup_response *response,
                                 struct arena arena)

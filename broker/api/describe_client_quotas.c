@@ -2,7 +2,7 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_client_quotas.h"
 
 enum { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
 

@@ -5,7 +5,7 @@
 #include "broker/config/endpoints.h"
 #include "broker/quorum/quorum.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_cluster.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
 

@@ -3,7 +3,7 @@
 #include "broker/config/resource_config.h"
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_configs.h"
 #include "common/wire/request_response.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };

@@ -9,7 +9,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_log_dirs.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 

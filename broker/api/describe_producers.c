@@ -2,7 +2,7 @@
 #include "broker/api/handlers.h"
 #include "broker/log/log.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_producers.h"
 
 enum { PRODUCERS_PER_STEP = 128 };
 

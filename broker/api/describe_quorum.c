@@ -3,7 +3,7 @@
 #include "broker/api/handlers.h"
 #include "broker/quorum/quorum.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_quorum.h"
 
 void api_describe_quorum(struct request *request)
 {

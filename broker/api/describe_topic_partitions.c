@@ -5,7 +5,7 @@
 #include "broker/config/broker_config.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_topic_partitions.h"
 
 typedef struct describe_topic_partitions_response_topic response_topic;
 typedef struct describe_topic_partitions_response_partition response_partition;

@@ -13,7 +13,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/security/authorizer.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/message_keys.h"
 #include "common/wire/reflection.h"
 #include "common/wire/string_codec.h"
 

@@ -11,7 +11,7 @@
 #include "broker/api/handlers.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/envelope.h"
 
 /* Replaces the request with the embedded one. Returns 0 or the error code for the Envelope. */
 static enum kafka_error open_envelope(struct request *request, struct err_text *why)

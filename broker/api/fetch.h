@@ -13,7 +13,7 @@
 #include "broker/api/api.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 
 struct fetch;
 struct fetch_session;

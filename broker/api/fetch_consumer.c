@@ -9,6 +9,7 @@
 #include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 enum { ANY_REPLICA_VERSION = 11 };
 

@@ -7,6 +7,7 @@
 #include "broker/api/fetch.h"
 #include "broker/replica/compaction.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 /* A response that would carry only a new high watermark waits this long for records. Otherwise a
  * producer's next batch would find the followers busy with that extra round trip. */

@@ -3,6 +3,7 @@
 #include "broker/memory/account.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 void fetch_part_queue(struct fetch_part *part)
 {

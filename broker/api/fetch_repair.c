@@ -6,6 +6,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/replica/compaction.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 bool fetch_is_repair(const struct request *request)
 {

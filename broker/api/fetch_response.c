@@ -5,6 +5,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 /* Appends pointers to the partitions of the response to `chosen`. */
 static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)

@@ -25,6 +25,7 @@
 #include "broker/security/authorizer.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
 enum { EVICT_AFTER_MS = 120000, EVICTION_BACKOFF_MS = 1000 };

@@ -3,7 +3,7 @@
 #include "broker/api/handlers.h"
 #include "broker/coordinator/share/share_coordinator.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/find_coordinator.h"
 
 enum { BATCHED_SINCE = 4, SHARE_SINCE = 6 };
 

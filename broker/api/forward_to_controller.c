@@ -5,7 +5,7 @@
 #include "broker/controller/controller.h"
 #include "broker/quorum/quorum.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/block_principal.h"
 
 enum { LARGE_ARENA_BYTES = 64 << 10 };
 

@@ -2,7 +2,8 @@
 
 #include "broker/log/write/frame_summary.h"
 #include "common/wire/batch.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 
 enum {
     /* Checking a smaller frame on the event loop costs less than decoding it twice. */

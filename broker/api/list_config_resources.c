@@ -2,7 +2,7 @@
  * subscriptions and groups with configs. Version 0 lists only the subscriptions. */
 #include "broker/api/handlers.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/list_config_resources.h"
 
 enum {
     TOPIC = 2,

@@ -9,7 +9,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/replica/read.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum {
     TIME_LATEST = -1,

@@ -11,7 +11,7 @@
 #include "broker/rpc/topic_creator.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/metadata.h"
 
 enum { PARTITIONS_PER_STEP = 8 };
 

@@ -3,7 +3,7 @@
 #include "broker/api/handlers.h"
 #include "broker/replica/log_position.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
 
 static void report_position(struct request *request, const struct image_topic *topic,
                             const struct uuid *topic_id,

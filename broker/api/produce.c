@@ -19,7 +19,7 @@
 #include "broker/log/write/frame_summary.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/produce.h"
 #include "common/wire/request_response.h"
 
 enum {

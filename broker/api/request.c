@@ -5,7 +5,7 @@
 #include "broker/env/client_job.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/envelope.h"
 #include "common/wire/reflection.h"
 #include "common/wire/request_response.h"
 

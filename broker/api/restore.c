@@ -5,6 +5,9 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/tier/restore/restore.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/restore_topic.h"
 
 static void on_restore_request_done(void *ctx, const void *response, const char *change)
 {

@@ -4,7 +4,7 @@
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/mechanism.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_user_scram_credentials.h"
 #include "common/wire/request_response.h"
 
 void api_authenticate(struct request *request)

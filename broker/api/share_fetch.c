@@ -18,6 +18,8 @@
 #include "broker/share/share.h"
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/share_acknowledge.h"
+#include "common/wire/messages/share_fetch.h"
 #include "common/wire/reflection.h"
 
 enum { MEMBER_ID_MAX_LENGTH = 36, ACQUIRE_BATCH_OPTIMIZED = 0, ACQUIRE_RECORD_LIMIT = 1 };

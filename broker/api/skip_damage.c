@@ -10,7 +10,7 @@
 #include "broker/env/audit.h"
 #include "broker/log/repair/damage.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/skip_damage.h"
 
 enum { SKIP_TIMEOUT_MS = 10000 };
 

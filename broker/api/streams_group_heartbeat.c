@@ -9,6 +9,7 @@
 #include "broker/coordinator/group/streams/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
 #include "common/wire/reflection.h"
 #include "common/wire/request_response.h"
 

@@ -4,7 +4,7 @@
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/txn_offset_commit.h"
 
 struct txn_offset_commit {
     struct request *request;

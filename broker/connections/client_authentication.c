@@ -15,7 +15,8 @@
 #include "broker/security/jwks_cache.h"
 #include "broker/security/sasl_server.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/sasl_authenticate.h"
+#include "common/wire/messages/sasl_handshake.h"
 
 enum {
     AUTHENTICATION_TIMEOUT_MS = 30000,

@@ -25,6 +25,8 @@
 #include "broker/memory/budget.h"
 #include "broker/share/share.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/request_response.h"
 
 enum {

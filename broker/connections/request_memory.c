@@ -6,7 +6,7 @@
 #include "common/base/hash.h"
 #include "common/wire/frame.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/message_keys.h"
 
 enum {
     LARGE_REQUEST_BYTES = 8 << 20,

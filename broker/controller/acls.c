@@ -7,6 +7,10 @@
 #include "broker/metadata/security_entries.h"
 #include "common/acl/acl_index.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/access_control_entry_record.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/delete_acls.h"
+#include "common/wire/messages/remove_access_control_entry_record.h"
 
 #define NO_AUTHORIZER                                                                              \
     "the active controller has no authorizer; set authorizer.class.name on every node"

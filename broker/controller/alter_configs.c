@@ -5,6 +5,8 @@
 #include "broker/controller/group_config_limit.h"
 #include "broker/controller/policies.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/string_codec.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */

@@ -18,6 +18,7 @@
  * cannot reach lets the controller choose (reachability.c). */
 #include "broker/controller/broker_failover.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition.h"
 
 enum {
     VERSION_WITH_MEMBER_EPOCHS =

@@ -1,6 +1,7 @@
 /* Applies metadata records to the controller's image and appends them to the metadata log. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/messages/config_record.h"
 
 int64_t controller_slice_items(const struct controller *controller)
 {

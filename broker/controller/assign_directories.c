@@ -12,6 +12,8 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/partition_change_record.h"
 
 typedef struct assign_replicas_to_dirs_request_directory requested_directory;
 typedef struct assign_replicas_to_dirs_request_topic requested_topic;

@@ -11,6 +11,9 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/block_principal.h"
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/ping.h"
 
 /* A report expires, because the node may since have been replaced with other software. */
 enum { REPORT_LIFETIME_MS = 3000, PRINCIPAL_MAX_BYTES = 4096, PING_PRINCIPALS_MAX = 2 };

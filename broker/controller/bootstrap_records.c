@@ -2,6 +2,10 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/messages/abort_transaction_record.h"
+#include "common/wire/messages/begin_transaction_record.h"
+#include "common/wire/messages/end_transaction_record.h"
+#include "common/wire/messages/feature_level_record.h"
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {

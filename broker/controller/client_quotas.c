@@ -8,6 +8,8 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/client_quota_record.h"
 
 struct alteration {
     const struct alter_client_quotas_request_entry *entry;

@@ -2,6 +2,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/messages/broker_registration_change_record.h"
 
 static bool all_dirs_cordoned(const struct image_broker *broker)
 {

@@ -4,6 +4,8 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/partition_record.h"
 
 bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
                            const int32_t *replicas, int32_t count, int32_t replication_factor,

@@ -3,6 +3,8 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/topic_record.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

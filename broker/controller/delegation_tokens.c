@@ -10,6 +10,11 @@
 #include "broker/controller/token_index.h"
 #include "common/sasl/delegation_token.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_delegation_token.h"
+#include "common/wire/messages/delegation_token_record.h"
+#include "common/wire/messages/expire_delegation_token.h"
+#include "common/wire/messages/remove_delegation_token_record.h"
+#include "common/wire/messages/renew_delegation_token.h"
 #include "common/wire/principal_text.h"
 
 enum {

@@ -2,6 +2,7 @@
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include "broker/controller/deleted_topics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_topics.h"
 
 struct requested_topic {
     struct wire_str name; /* null if the topic is specified by id */

@@ -20,6 +20,14 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/begin_transaction_record.h"
+#include "common/wire/messages/end_transaction_record.h"
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/remove_topic_record.h"
+#include "common/wire/messages/topic_record.h"
 
 enum {
     DEFAULT_RETENTION_MS = 24 * 3600 * 1000,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/controller/controller_internal.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 /* The rows that one request has added, and the number of topics that it has yet to delete. */
 struct hold_budget {

@@ -4,6 +4,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/elect_leaders.h"
 
 /* The ElectionType values of the protocol. */
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };

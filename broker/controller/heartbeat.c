@@ -8,6 +8,8 @@
 #include "broker/controller/cordons.h"
 #include "broker/controller/deleted_topics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration_change_record.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
 enum { LEAVING_RECHECK_MS = 100 };

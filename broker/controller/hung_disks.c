@@ -12,6 +12,7 @@
  * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain. */
 #include "broker/controller/broker_failover.h"
 #include "broker/metadata/partitions_by_broker.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 bool hung_disks_require_fencing(const struct controller *controller,
                                 const struct image_broker *broker,

@@ -23,6 +23,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
+#include "common/wire/messages/partition_change_record.h"
 
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
 {

@@ -8,6 +8,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/policy_rule.h"
+#include "common/wire/messages/alter_policies.h"
 
 enum { POLICY_PARSE_ITEMS = 16 }; /* the share of a slice that parsing one rule takes */
 

@@ -6,6 +6,8 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_policies.h"
+#include "common/wire/messages/describe_policies.h"
 
 enum { RULES_PER_REQUEST_MAX = 1000, RULE_TEXT_BYTES_MAX = 249 };
 

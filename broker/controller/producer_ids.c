@@ -1,6 +1,8 @@
 /* AllocateProducerIds (KIP-730) gives brokers unique blocks of 1000 producer ids. */
 #include "broker/controller/controller_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/allocate_producer_ids.h"
+#include "common/wire/messages/producer_ids_record.h"
 
 enum { PRODUCER_ID_BLOCK = 1000 };
 

@@ -13,6 +13,8 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/list_partition_reassignments.h"
 
 typedef struct alter_partition_reassignments_request_topic requested_topic;
 typedef struct alter_partition_reassignments_request_partition requested_partition;

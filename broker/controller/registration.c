@@ -2,6 +2,14 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/controller_registration.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/register_controller_record.h"
+#include "common/wire/messages/unregister_broker.h"
+#include "common/wire/messages/unregister_broker_record.h"
+#include "common/wire/messages/unregister_controller.h"
+#include "common/wire/messages/unregister_controller_record.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };

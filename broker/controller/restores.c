@@ -11,6 +11,10 @@
 #include "broker/metadata/owned_moves.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/producer_ids_record.h"
+#include "common/wire/messages/take_over_topic.h"
+#include "common/wire/messages/update_restore.h"
 #include "common/wire/restore.h"
 
 enum { PRUNED_ROWS_MAX = 10000 };

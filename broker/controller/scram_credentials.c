@@ -6,6 +6,8 @@
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/remove_user_scram_credential_record.h"
+#include "common/wire/messages/user_scram_credential_record.h"
 
 struct user_change {
     const char *user;

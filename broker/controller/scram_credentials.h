@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/metadata/record_serde.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_user_scram_credentials.h"
 
 /* Checks the iteration count and the sizes of a credential whose mechanism is valid. Returns NULL
  * if they are acceptable, or else a static message. */

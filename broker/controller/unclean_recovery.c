@@ -22,6 +22,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/partitions_by_broker.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum { REPORT_WAIT_MS = 300000 /* the default of KIP-966's unclean.recovery.timeout.ms */ };
 enum { POSITIONS_PER_HEARTBEAT_MAX = 5000 };

@@ -8,6 +8,8 @@
  * record format change and could lose metadata; a level requires a newer metadata.version. */
 #include "broker/controller/broker_failover.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/update_features.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 enum { VERSION_WITH_TYPES = 1 };

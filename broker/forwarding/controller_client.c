@@ -17,7 +17,10 @@
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/envelope.h"
+#include "common/wire/messages/remove_raft_voter.h"
 #include "common/wire/reflection.h"
 
 enum {

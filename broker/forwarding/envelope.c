@@ -8,7 +8,7 @@
 #include "broker/api/large_request.h"
 #include "broker/env/client_job.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/envelope.h"
 #include "common/wire/request_response.h"
 
 /* Returns the address as 4 or 16 bytes in network order, or zeros if `host` is not an IP

@@ -5,7 +5,8 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/security/tls_settings.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/request_response.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };

@@ -1,6 +1,8 @@
 /* Applies config, feature level and producer id records. */
 #include "broker/metadata/image_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/config_record.h"
+#include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/producer_ids_record.h"
 
 static size_t size_of(struct wire_str s)
 {

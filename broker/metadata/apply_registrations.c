@@ -1,7 +1,13 @@
 /* Applies broker and controller registration records. Registrations are small and rarely change, so
  * every change makes a full copy. */
 #include "broker/metadata/image_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/broker_registration_change_record.h"
+#include "common/wire/messages/fence_broker_record.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/register_controller_record.h"
+#include "common/wire/messages/unfence_broker_record.h"
+#include "common/wire/messages/unregister_broker_record.h"
+#include "common/wire/messages/unregister_controller_record.h"
 
 enum { FLAG_FENCE = 1, FLAG_NONE = 0, FLAG_UNFENCE = -1 };
 

@@ -1,7 +1,11 @@
 /* Applies topic and partition records. */
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/topic_collisions.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/clear_elr_record.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/remove_topic_record.h"
+#include "common/wire/messages/topic_record.h"
 
 enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 249 };
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "broker/metadata/stored_tables.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/held_topic.h"
 
 /* A reserved log directory id (see DIRECTORY_LOST): the topic was undeleted, and the broker has not
  * confirmed that it still has the replica. It counts as offline. */

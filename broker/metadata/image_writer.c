@@ -3,7 +3,13 @@
  * credentials. metadata.version comes first because it determines how the other records are read.
  */
 #include "broker/metadata/image_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/config_record.h"
+#include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/producer_ids_record.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/register_controller_record.h"
+#include "common/wire/messages/topic_record.h"
 
 /* The metadata.version levels that added fields to the records. */
 enum { DIRECTORIES_SINCE = 17, ELR_SINCE = 23, CORDONED_SINCE = 30 };

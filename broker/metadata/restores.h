@@ -3,7 +3,7 @@
  * is purged. Threading is as in image.h. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_restores.h"
 
 struct image;
 

@@ -3,7 +3,13 @@
 #include "broker/metadata/security_entries.h"
 
 #include "broker/metadata/image_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/access_control_entry_record.h"
+#include "common/wire/messages/client_quota_record.h"
+#include "common/wire/messages/delegation_token_record.h"
+#include "common/wire/messages/remove_access_control_entry_record.h"
+#include "common/wire/messages/remove_delegation_token_record.h"
+#include "common/wire/messages/remove_user_scram_credential_record.h"
+#include "common/wire/messages/user_scram_credential_record.h"
 
 const char *const image_quota_type_names[IMAGE_QUOTA_TYPES] = {"user", "client-id", "ip"};
 const char *const quota_keys[QUOTA_KINDS] = {"producer_byte_rate", "consumer_byte_rate",

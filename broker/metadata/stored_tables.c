@@ -1,7 +1,7 @@
 #include "broker/metadata/stored_tables.h"
 
 #include "broker/metadata/image_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/config_record.h"
 
 /* The broker ids are part of the metadata log's format. Kafka requires that they fit an int32. */
 static const struct {

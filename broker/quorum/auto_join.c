@@ -12,6 +12,9 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_set.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/remove_raft_voter.h"
+#include "common/wire/messages/update_raft_voter.h"
 
 static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 {

@@ -3,6 +3,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/vote.h"
 
 void quorum_reset_ballots(struct quorum *quorum)
 {

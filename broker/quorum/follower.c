@@ -11,6 +11,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 bool quorum_follows(const struct quorum *quorum, int32_t id)
 {

@@ -15,6 +15,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 int64_t quorum_leader_watermark(const struct quorum *quorum)
 {

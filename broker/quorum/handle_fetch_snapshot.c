@@ -7,6 +7,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/snapshot.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch_snapshot.h"
 
 struct read_job {
     struct quorum_task task;

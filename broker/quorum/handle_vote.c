@@ -3,6 +3,9 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_set.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/end_quorum_epoch.h"
+#include "common/wire/messages/vote.h"
 
 /* True if the request names __cluster_metadata-0 and no other partition. */
 #define IS_METADATA_PARTITION(request)                                                             \

@@ -17,6 +17,10 @@
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/remove_raft_voter.h"
+#include "common/wire/messages/update_raft_voter.h"
 
 enum { CAUGHT_UP_MS = 3600000 };
 static const char feature_name[] = "kraft.version";

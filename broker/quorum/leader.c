@@ -6,6 +6,8 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/end_quorum_epoch.h"
 
 /* Appends the batch to the metadata log and frees the batch builder. The batch is also cached, so
  * that it need not be read back when it commits. */

@@ -51,7 +51,7 @@ struct log_dir;
 #define QUORUM_TOPIC "__cluster_metadata"
 
 struct quorum;
-struct describe_quorum_response; /* defined in common/wire/messages.h */
+struct describe_quorum_response; /* defined in common/wire/messages/describe_quorum.h */
 
 /* Returns the fixed topic ID of __cluster_metadata, AAAAAAAAAAAAAAAAAAAAAQ. */
 struct uuid quorum_topic_id(void);

@@ -13,7 +13,7 @@
 #include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 
 /* The allowance for increases of the epoch by other nodes (epoch_limit.c). */
 struct quorum_epoch_limit {

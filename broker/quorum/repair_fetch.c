@@ -12,6 +12,7 @@
  * matching property), so the peer need not lead. Snapshots hold only committed records. */
 #include "broker/quorum/snapshot.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 enum { ATTEMPTS_PER_SNAPSHOT_REQUEST = 4, FOLLOWER_RETRY_MS = 100 };
 

@@ -3,6 +3,7 @@
 #include "broker/quorum/handle_voter_change.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/vote.h"
 
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id)
 {

@@ -10,6 +10,7 @@
  * complete snapshot that is ahead of the log. */
 #include "broker/quorum/snapshot.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch_snapshot.h"
 
 enum { DROPPED_RETRY_MS = 1000, NOT_FOUND_RETRY_MS = 200 };
 

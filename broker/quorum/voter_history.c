@@ -11,6 +11,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_set.h"
+#include "common/wire/messages/k_raft_version_record.h"
 #include "common/wire/record_iterator.h"
 
 void quorum_history_clear(struct quorum_history *history)

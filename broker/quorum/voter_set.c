@@ -4,6 +4,8 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/utf8.h"
+#include "common/wire/messages/k_raft_version_record.h"
+#include "common/wire/messages/voters_record.h"
 
 bool quorum_voter_key_matches(const struct quorum_voter *voter, int32_t id,
                               const struct uuid *directory_id)

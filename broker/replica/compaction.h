@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/replica/replica.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 
 struct follower;
 

@@ -3,7 +3,7 @@
 
 #include "broker/rpc/rpc.h"
 #include "common/base/prelude.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_log_dirs.h"
 
 struct replica;
 struct replica_manager;

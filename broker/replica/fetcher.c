@@ -32,6 +32,7 @@
 #include "broker/replica/repair.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 /* Fetch v15 has topic IDs and the broker epoch (KIP-903). v18 adds the follower's high watermark
  * (KIP-1166). */

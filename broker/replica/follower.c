@@ -28,6 +28,8 @@
 #include "broker/tier/follower_state.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */

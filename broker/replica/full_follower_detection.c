@@ -15,6 +15,7 @@
 #include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_log_dirs.h"
 
 enum { CHECK_INTERVAL_MS = 1000, STALLED_MS = 1000 };
 

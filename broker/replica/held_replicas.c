@@ -3,6 +3,8 @@
 #include "broker/log/dir/held_logs.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/held_topic.h"
 
 static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,
                            int32_t partition)

@@ -2,7 +2,7 @@
  * server decides which directories are hung (broker/server/hung_disks.c). Event loop only. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 struct log_dir;
 struct replica_manager;

@@ -22,6 +22,7 @@
 #include "broker/replica/follower_tracking.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
 /* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the

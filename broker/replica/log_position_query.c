@@ -12,6 +12,7 @@
 #include "broker/replica/leader_recovery.h"
 #include "broker/replica/log_position.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
 
 enum { QUERY_VERSION = 4 /* the first version with tagged fields */ };
 enum { QUERY_TIMEOUT_MS = 5000, QUERY_INTERVAL_MS = 50 };

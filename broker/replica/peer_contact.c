@@ -24,6 +24,7 @@
 #include "broker/replica/follower_tracking.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/messages/fetch.h"
 
 enum {
     TICK_MS = 250,

@@ -24,6 +24,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 
 enum {
     DEBUGGING_CONSUMER_ID = -2,

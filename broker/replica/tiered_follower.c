@@ -17,6 +17,9 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/follower_state.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
 
 enum { EPOCH_QUERY_VERSION = 4 };
 

@@ -8,7 +8,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/rpc/node_client.h"
-#include "common/wire/messages.h"
+#include "common/wire/message_keys.h"
 
 /* A response that keeps arriving may take this many times the request's timeout. */
 enum { TRANSFER_TIMEOUTS_MAX = 20 };

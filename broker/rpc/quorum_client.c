@@ -6,7 +6,10 @@
 #include "broker/metrics/counters.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/vote.h"
 
 /* The voter set can change. When the peer table is full, the least recently used slot is reused. */
 enum { PEERS_MAX = 64 };

@@ -6,7 +6,7 @@
 #include "broker/metadata/internal_topics.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/create_topics.h"
 
 enum { FAILURES_MAX = 1000, MESSAGE_MAX_BYTES = 1000 };
 /* This outlasts the request's own timeout_ms, after which the controller client responds. */

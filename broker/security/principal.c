@@ -2,7 +2,7 @@
 
 #include "broker/metadata/stored_tables.h"
 #include "common/base/utf8.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/default_principal_data.h"
 
 static struct principal *principal_new(struct wire_str type, struct wire_str name)
 {

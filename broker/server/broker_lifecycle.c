@@ -25,6 +25,8 @@
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
 
 enum {
     REGISTER_RETRY_MS = 50,

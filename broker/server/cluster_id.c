@@ -16,6 +16,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
 
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };
 

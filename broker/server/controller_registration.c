@@ -13,6 +13,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/controller_registration.h"
 
 /* Fewer reversions could be delayed requests of a process that has exited. */
 enum { RETRY_MS = 1000, REVERSIONS_MAX = 3 };

@@ -8,6 +8,7 @@
  * differ. Nothing is sent if the metadata.version predates directory assignments. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
 
 enum {
     ASSIGNMENTS_MAX = 2250, /* The limit per request, as in Kafka. */

@@ -6,6 +6,7 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum { SLICE_DELAY_MS = 10 };
 

@@ -9,6 +9,7 @@
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_quorum.h"
 
 static bool on_response(void *ctx, const struct voter *voter, const struct client_result *reply)
 {

@@ -13,6 +13,8 @@
 #include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
 
 enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
 enum { RESOURCE_BROKER = 4 };

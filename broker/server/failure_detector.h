@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/env/env.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/ping.h"
 
 struct broker;
 struct request;

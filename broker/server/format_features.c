@@ -3,6 +3,7 @@
  */
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/feature_level_record.h"
 
 /* The names of the supported levels of metadata.version, starting with the lowest. */
 static const char *const RELEASES[] = {"3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0",

@@ -5,6 +5,7 @@
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
 #include "common/sasl/secret_text.h"
+#include "common/wire/messages/alter_user_scram_credentials.h"
 
 enum field { NAME, PASSWORD, SALT, SALTED_PASSWORD, ITERATIONS, FIELDS };
 enum { GENERATED_SALT_BYTES = 24, NAME_MAX_BYTES = 1024 };

@@ -19,6 +19,7 @@
 #include "broker/env/disk_stall.h"
 #include "broker/replica/hung_disks.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum {
     SAMPLES_PER_TIMEOUT = 20,

@@ -10,6 +10,7 @@
 #include "broker/replica/log_position.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum { REPORT_DELAY_MS = 10, RETRY_DELAY_MS = 250 };
 

@@ -20,6 +20,7 @@
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "common/wire/messages/held_topic.h"
 
 enum source { FROM_LOG, FROM_SNAPSHOT, FROM_STARTUP };
 

@@ -8,6 +8,7 @@
 #include "broker/security/tls_settings.h"
 #include "broker/server/server_internal.h"
 #include "common/secrets/read_file.h"
+#include "common/wire/messages/ping.h"
 
 enum { OWN_PRINCIPALS_REFRESH_MS = 1000 }; /* Credentials can change at any time. */
 

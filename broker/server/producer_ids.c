@@ -3,6 +3,7 @@
 #include "broker/metadata/restores.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/allocate_producer_ids.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
 

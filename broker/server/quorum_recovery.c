@@ -13,7 +13,9 @@
 #include "broker/quorum/bootstrap_snapshot.h"
 #include "broker/quorum/offline.h"
 #include "broker/quorum/quorum.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/abort_transaction_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/producer_ids_record.h"
 
 /* The lost nodes may have used offsets, epochs and producer ids that no survivor has seen. Skipping
  * ahead keeps them unique. */

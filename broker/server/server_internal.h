@@ -13,6 +13,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/failure_detector.h"
 #include "broker/server/own_principals.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_FEATURES_MAX = 16 };
 _Static_assert((int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,

@@ -17,6 +17,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
 
 struct node_preflight {
     struct broker *broker;

@@ -17,6 +17,7 @@
 #include "broker/rpc/topic_creator.h"
 #include "broker/share/share_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/produce.h"
 #include "common/wire/record_iterator.h"
 
 enum {

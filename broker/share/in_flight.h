@@ -12,7 +12,7 @@
 #pragma once
 
 #include "broker/coordinator/share/persister.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/share_fetch.h"
 
 enum share_acknowledge_type {
     SHARE_ACK_GAP,

@@ -5,6 +5,7 @@
  * from any member, share the next write. */
 #include "broker/share/share_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/share_fetch.h"
 
 enum { WARNING_INTERVAL_MS = 10000, TRUNCATION_WARNINGS_PER_INTERVAL = 100 };
 /* As in Kafka, a group that has only just started has no offset yet. */

@@ -17,6 +17,7 @@
 #include "broker/share/in_flight.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
+#include "common/wire/messages/share_fetch.h"
 
 struct image_delta;
 struct replica;

@@ -4,6 +4,7 @@
 
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/tier_internal.h"
+#include "common/wire/messages/backup_description.h"
 
 struct chain_link {
     struct uuid id;

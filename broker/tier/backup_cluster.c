@@ -13,6 +13,10 @@
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_fetch.h"
 
 enum {
     FETCH_WINDOW = 32,

@@ -10,6 +10,7 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
+#include "common/wire/messages/backup_description.h"
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
 enum { PRODUCER_ID_MARGIN = 1000000 };

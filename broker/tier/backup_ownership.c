@@ -7,6 +7,7 @@
  * Failure modes: another cluster's marker stops the broker until its own cluster claims the prefix.
  * A permission expires, so that a cluster which was cut off reads the marker before it goes on. */
 #include "broker/tier/backup.h"
+#include "common/wire/messages/backup_description.h"
 
 enum { OWNERSHIP_WARNING_INTERVAL_MS = 86400000 };
 

@@ -1,7 +1,7 @@
 /* Answers DescribeBackup requests in jobs. Event-loop thread only. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_backup.h"
 
 struct tier;
 

@@ -6,7 +6,7 @@
  * Concurrent waits share a request. */
 #include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/allocate_producer_ids.h"
 
 enum { RETRY_FIRST_MS = 100, RETRY_DOUBLINGS_MAX = 5 };
 

@@ -7,6 +7,9 @@
  * that a lookup that timed out is retried. */
 #include "common/client/cluster_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/metadata.h"
 
 enum { BROKERS = 1, CONTROLLERS = 2 }; /* endpoint types, KIP-919 */
 

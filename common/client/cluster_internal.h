@@ -2,11 +2,13 @@
 #pragma once
 
 #include "common/base/hash.h"
-#include "common/base/min_heap.h"
 #include "common/base/list.h"
+#include "common/base/min_heap.h"
 #include "common/client/cluster.h"
 #include "common/client/conn.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/metadata.h"
 
 /* Writes the error message "PEER: WHY" to `text`. The broker address `peer` is omitted if `why`
  * already contains it. */

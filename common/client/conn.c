@@ -12,6 +12,8 @@
 #include "common/client/cluster_internal.h"
 #include "common/client/conn_internal.h"
 #include "common/client/handshake.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/produce.h"
 
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
                                         void (*done)(void *ctx, const struct client_result *result),

@@ -1,11 +1,11 @@
 /* Private declarations shared by conn.c and handshake.c. */
 #pragma once
 
-#include "common/base/min_heap.h"
 #include "common/base/list.h"
+#include "common/base/min_heap.h"
 #include "common/client/conn.h"
 #include "common/client/sasl.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
 
 enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN };
 

@@ -10,6 +10,9 @@
 #include "common/base/version.h"
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/sasl_authenticate.h"
+#include "common/wire/messages/sasl_handshake.h"
 
 enum { VERSIONS_MAX_BYTES = 1 << 20 }; /* The decoded list is kept for each connection. */
 /* A busy mechanism is polled, so that the connection's owner needs no way to be woken by a thread.

@@ -5,8 +5,10 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 
 file(GLOB schemas CONFIGURE_DEPENDS schema/*.msg)
 set(generated ${PROJECT_BINARY_DIR}/generated/common/wire)
+list(TRANSFORM schemas REPLACE "^.*/(.*)\\.msg$" "${generated}/messages/\\1.h" OUTPUT_VARIABLE headers)
 add_custom_command(
-  OUTPUT ${generated}/messages.h ${generated}/messages.c
+  OUTPUT ${generated}/messages.c
+  BYPRODUCTS ${generated}/message_keys.h ${headers}
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated} ${schemas}
   DEPENDS generate.py schema.py ${schemas}
   COMMENT "Generating messages from schemas"
@@ -14,6 +16,6 @@ add_custom_command(
 
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 module(wire
-  SOURCES ${sources} ${generated}/messages.c ${generated}/messages.h
+  SOURCES ${sources} ${generated}/messages.c
   USES base
   LINKS PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::LZ4 PkgConfig::ZSTD)

@@ -1,6 +1,6 @@
 /* Lookup of messages, APIs and their versions, and the request and response headers. */
-#include "common/wire/messages.h"
 #include "common/wire/codec_table.h"
+#include "common/wire/message_keys.h"
 
 size_t wire_element_size(const struct wire_field *field)
 {

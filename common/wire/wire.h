@@ -1,8 +1,8 @@
 /* Encoding and decoding of the Kafka protocol.
  *
  * Each message has a C struct and a field table, both generated from schema/NAME.msg into
- * "common/wire/messages.h". schema/README.md describes the notation. One encoder and one decoder
- * interpret the tables for all versions, including flexible ones (KIP-482).
+ * "common/wire/messages/NAME.h". schema/README.md describes the notation. One encoder and one
+ * decoder interpret the tables for all versions, including flexible ones (KIP-482).
  *
  * The message fetch_request is `struct fetch_request`, and its nested type topic is `struct
  * fetch_request_topic`. Fields have Kafka's names in snake_case. An array is a struct with `items`

@@ -2,6 +2,7 @@
  * journal, then sends it to the cluster. */
 #pragma once
 
+#include "common/wire/messages/metadata.h"
 #include "console/actions/engine/admin_request.h"
 
 struct executor {

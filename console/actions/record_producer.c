@@ -5,6 +5,8 @@
 
 #include "common/base/murmur2.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/produce.h"
 #include "console/actions/journal/journal.h"
 #include "console/cluster/admin_client.h"
 #include "console/model/clock.h"

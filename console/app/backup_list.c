@@ -1,5 +1,7 @@
 #include "console/app/backup_list.h"
 
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "console/app/csv_output.h"
 #include "console/cluster/session.h"
 #include "console/model/gaps.h"

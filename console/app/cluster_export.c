@@ -5,6 +5,7 @@
  * the manifest and on standard error, and the exit status is 3. */
 #include "common/acl/acl.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/metadata.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/app/action_runner.h"
 #include "console/app/commands.h"

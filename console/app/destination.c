@@ -1,6 +1,7 @@
 #include "console/app/destination.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/actions/record_producer.h"
 #include "console/model/clock.h"
 #include "console/records/topic_client.h"

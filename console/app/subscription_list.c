@@ -1,4 +1,6 @@
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/list_config_resources.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/cluster/session.h"

@@ -1,5 +1,6 @@
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_delegation_token.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/cluster/responses/tokens.h"

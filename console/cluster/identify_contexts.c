@@ -5,7 +5,7 @@
 
 #include "common/base/config.h"
 #include "common/secrets/read_file.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/session.h"

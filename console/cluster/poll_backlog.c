@@ -5,6 +5,7 @@
  * Each poll sends a broker at most one request, and a position is not fetched again
  * once its record is known. Failures leave the backlog unknown. */
 
+#include "common/wire/messages/fetch.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"

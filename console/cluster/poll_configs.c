@@ -2,6 +2,9 @@
  * metadata and offsets. */
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"

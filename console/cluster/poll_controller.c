@@ -6,6 +6,10 @@
  * serving its old metadata. Each further poll tries another broker, in case only one is isolated.
  * The quorum counts as lost after POLL_QUORUM_LOST_MS without a response from a leader. */
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/describe_self_healing.h"
+#include "common/wire/messages/list_partition_reassignments.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tiering.h"

@@ -5,6 +5,13 @@
  * Failure modes: the groups of a broker that does not respond keep their last values. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/share_group_describe.h"
+#include "common/wire/messages/streams_group_describe.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"

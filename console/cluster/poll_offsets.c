@@ -4,6 +4,7 @@
  * all, and reads the leader's log end, the followers' log ends and the high watermark in that
  * order. Failure modes: a broker that is down or still owes a response is skipped, and its last
  * offsets stay in the snapshot with the time at which they were read. */
+#include "common/wire/messages/list_offsets.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"

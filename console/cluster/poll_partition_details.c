@@ -1,8 +1,10 @@
 /* Polls optional partition details: eligible leader replicas and the sizes of replicas being
  * reassigned. Failures of these requests are
  * ignored. */
-#include "console/model/clock.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/describe_topic_partitions.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
 
 enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000 };
 

@@ -9,6 +9,8 @@
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 
 #include "common/base/version.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/broker_pauses.h"

@@ -8,6 +8,8 @@
  * counts as a refusal. */
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_configs.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"

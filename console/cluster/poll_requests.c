@@ -1,6 +1,8 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
 #include "common/wire/acl_operations.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"

@@ -3,6 +3,11 @@
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_acls.h"
+#include "common/wire/messages/describe_client_quotas.h"
+#include "common/wire/messages/describe_delegation_token.h"
+#include "common/wire/messages/describe_policies.h"
+#include "common/wire/messages/describe_user_scram_credentials.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"

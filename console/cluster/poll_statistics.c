@@ -6,6 +6,7 @@
  * APIs take over, and starts again without a cursor. An entry that the metadata does not know yet
  * is requested again after the next Metadata response. */
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/broker_statistics.h"

@@ -1,6 +1,7 @@
 /* Reads what Kafka's APIs reveal of tiered topics: where each leader's local log and remote storage
  * meet, and whether a new follower skips the segments that are in both. These values explain the
  * sizes of replicas, so they are read in the same polls. Failures leave them as they were. */
+#include "common/wire/messages/describe_configs.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/tiering.h"

@@ -5,6 +5,10 @@
  * scope. Late responses are ignored, because the scan's conclusions depend on their order. */
 #include "common/acl/acl.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_acls.h"
+#include "common/wire/messages/describe_producers.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/list_transactions.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/clock.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/client/conn.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_backup.h"
 #include "common/wire/restore.h"
 #include "console/model/model.h"
 #include "console/model/text_format.h"

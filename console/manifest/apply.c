@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/freshness.h"

@@ -4,6 +4,12 @@
  * validate, so the operator's authorized operations (KIP-430) are checked for them instead. */
 
 #include "common/wire/acl_operations.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/metadata.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/resource_requests.h"

@@ -2,7 +2,7 @@
  * code, so test_console_migration_rules.c compares these rules with the broker's own validation. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/migration/report.h"
 
 /* Kafka's ConfigResource.Type. */

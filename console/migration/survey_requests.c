@@ -1,4 +1,5 @@
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/migration/rules.h"
 #include "console/migration/survey_internal.h"
 

@@ -1,4 +1,9 @@
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
 #include "console/migration/rules.h"
 #include "console/migration/survey_internal.h"
 

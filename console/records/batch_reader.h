@@ -2,7 +2,7 @@
  * outcome of their transactions (KIP-98). It does no I/O. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/record_iterator.h"
 #include "console/records/message.h"
 

@@ -1,5 +1,7 @@
 /* The scanner's Metadata, ListOffsets and Fetch requests, and its recovery from their errors. */
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 #include "console/cluster/admin_client.h"
 #include "console/records/scanner_internal.h"
 #include "console/records/tail_search.h"

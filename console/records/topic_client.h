@@ -3,7 +3,7 @@
 #pragma once
 
 #include "common/client/cluster.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/config/cluster_context.h"
 
 struct uv_loop_s;

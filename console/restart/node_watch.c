@@ -2,7 +2,8 @@
 
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"

@@ -1,6 +1,13 @@
 #include "tests/broker/consumer_group_fixture.h"
 
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/txn_offset_commit.h"
 
 void *call(struct group_fixture *f, int16_t key, int16_t version, const void *request)
 {

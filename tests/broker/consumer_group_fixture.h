@@ -5,8 +5,10 @@
  * topic. Functions return Kafka error codes unless stated. */
 #pragma once
 
-#include "tests/broker/single_broker_fixture.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { NO_LIST = -1, OTHER_TOPIC = 0x100, REBALANCE_TIMEOUT_MS = 20000 };
 

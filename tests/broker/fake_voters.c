@@ -1,6 +1,9 @@
 #include "tests/broker/fake_voters.h"
 
 #include "common/base/mem.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/broker_registration.h"
 
 enum { PORT = 9093 };
 

@@ -1,6 +1,15 @@
 /* Creates the objects that generated requests refer to, mostly with generated requests. */
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/envelope.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/offset_commit.h"
 #include "tests/broker/generated_requests.h"
 
 enum { SETUP_WAIT_MS = 30000 };

@@ -2,6 +2,9 @@
 
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/remove_raft_voter.h"
 
 /* A change of the configs of new groups, the first of which is `name`. */
 struct config_change {

@@ -4,6 +4,11 @@
 
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/initialize_share_group_state.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/read_share_group_state_summary.h"
+#include "common/wire/messages/update_features.h"
 
 void create_topic_elsewhere(struct share_fixture *f, const char *name)
 {

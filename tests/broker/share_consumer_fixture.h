@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/share/share.h"
+#include "common/wire/messages/share_fetch.h"
 #include "tests/broker/transaction_fixture.h"
 
 #define STATE_TOPIC "__share_group_state"

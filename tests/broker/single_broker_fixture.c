@@ -4,6 +4,8 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/find_coordinator.h"
 
 static bool is_set(void *ctx)
 {

@@ -11,7 +11,8 @@
 #include "broker/api/api.h"
 #include "broker/server/broker.h"
 #include "common/wire/batch.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/env/sim.h"
 
 struct one_broker {

@@ -3,6 +3,8 @@
 #include "broker/log/repair/damage.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
+#include "common/wire/messages/delete_records.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 10, DELETED = 4, DELAY_US = 1500000, IN_BODY = 70 };

@@ -1,6 +1,7 @@
 /* Tests the choice of a replica's log directory, and moves between directories (KIP-113). */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TARGET = 3 };

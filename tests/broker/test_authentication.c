@@ -5,6 +5,9 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/sasl_authenticate.h"
+#include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/single_broker_fixture.h"
 
 #define PLAIN(text)                                                                                \

@@ -6,6 +6,11 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 

@@ -5,6 +5,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/metadata/record_serde.h"
+#include "common/wire/messages/feature_level_record.h"
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"
 

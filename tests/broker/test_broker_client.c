@@ -12,7 +12,9 @@
 #include "broker/rpc/broker_client.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/register_broker_record.h"
 #include "tests/sim/env/sim.h"
 
 enum { PORT = 9092, OTHER_PORT = 9094, CONNS_MAX = 8, REQUESTS_MAX = 16 };

@@ -3,6 +3,11 @@
 #include "tests/broker/single_broker_fixture.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/produce.h"
 
 static void test_metadata(void **state)
 {

@@ -3,6 +3,12 @@
 #include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/list_config_resources.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8, SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };

@@ -2,6 +2,10 @@
 #include "tests/broker/single_broker_fixture.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/produce.h"
 
 static void produce(struct raw_conn *c, int count)
 {

@@ -2,6 +2,12 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 static const struct fetch_response_partition *first_partition(const struct fetch_response *r)

@@ -2,6 +2,11 @@
 #include "tests/broker/single_broker_fixture.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/messages/metadata.h"
 
 enum { KEY = 75 };
 

@@ -3,6 +3,12 @@
 #include "tests/broker/single_broker_fixture.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 
 static struct one_broker *server;
 static struct raw_conn *client;

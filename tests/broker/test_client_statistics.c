@@ -1,6 +1,12 @@
 /* The clients section of DescribeStatistics, as broker/docs/statistics-api.md defines it. */
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/three_broker_fixture.h"
 

@@ -6,6 +6,11 @@
 #include "broker/telemetry/otlp.pb-c.h"
 #include "broker/telemetry/telemetry.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/get_telemetry_subscriptions.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/push_telemetry.h"
 #include "tests/broker/single_broker_fixture.h"
 
 #define PRODUCER "org.apache.kafka.producer."

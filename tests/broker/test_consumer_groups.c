@@ -3,6 +3,19 @@
 #include "tests/broker/consumer_group_fixture.h"
 
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/offset_delete.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/update_features.h"
 
 /* Member a has been told to give partitions 2 and 3 to member b. */
 static struct group_fixture *begin_handover(void)

@@ -3,6 +3,11 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/single_broker_fixture.h"
 
 static const char *const two_listeners[] = {

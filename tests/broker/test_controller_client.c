@@ -2,8 +2,14 @@
  * changes, timeouts, and cancellation in every phase. */
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "tests/broker/single_broker_fixture.h"
+#include "common/wire/messages/allocate_producer_ids.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/envelope.h"
+#include "common/wire/messages/list_partition_reassignments.h"
 #include "tests/broker/fake_voters.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { SHORT_MS = 200, CLIENT_CORRELATION = 4711 };
 

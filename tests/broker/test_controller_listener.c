@@ -1,10 +1,16 @@
 /* Tests the controller listener: Envelope requests that brokers forward for clients (KIP-590), and
  * controller endpoints in DescribeCluster (KIP-919). */
+#include "broker/api/api.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/envelope.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/vote.h"
 #include "tests/broker/single_broker_fixture.h"
-#include "broker/api/api.h"
 
 static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/produce.h"
+#include "tests/broker/single_broker_fixture.h"
 #include "tests/support/rng.h"
 #include "tests/unit/log/dir_save_restore.h"
-#include "tests/broker/single_broker_fixture.h"
 
 /* Corrupt every 41st byte of each file, or every byte if the environment variable LOG_FLIPS is
  * set. */

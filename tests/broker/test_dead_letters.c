@@ -2,6 +2,8 @@
  * those observed on Apache Kafka 4.4.0. */
 #include "broker/memory/budget.h"
 #include "broker/replica/replica.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/share_fetch.h"
 #include "common/wire/record_iterator.h"
 #include "tests/broker/share_consumer_fixture.h"
 

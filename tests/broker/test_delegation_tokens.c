@@ -8,6 +8,16 @@
 #include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/block_principal.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_delegation_token.h"
+#include "common/wire/messages/describe_delegation_token.h"
+#include "common/wire/messages/expire_delegation_token.h"
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/renew_delegation_token.h"
+#include "common/wire/messages/sasl_authenticate.h"
+#include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { SASL_PORT = 9094, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, SWEEP_MS = 20000, LIMIT = 4 };

@@ -2,6 +2,8 @@
 #include "broker/security/authorizer.h"
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/describe_backup.h"
 #include "tests/broker/tiered_fixture.h"
 
 static const struct describe_backup_request REQUEST = {.key_prefix = {"old/", 4}};

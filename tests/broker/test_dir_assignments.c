@@ -3,8 +3,15 @@
 #include "broker/log/log_internal.h"
 #include "broker/metadata/record_serde.h"
 #include "common/wire/kafka_error.h"
-#include "tests/broker/single_broker_fixture.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/topic_record.h"
 #include "tests/broker/fake_voters.h"
+#include "tests/broker/single_broker_fixture.h"
 
 enum { SHORT_MS = 200, EPOCH = 5 };
 

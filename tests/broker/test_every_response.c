@@ -1,6 +1,7 @@
 /* Sends every advertised API and version to each listener, and inside an Envelope, and checks that
  * the response encodes and decodes. The requests are generated from the schemas. */
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/create_acls.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
 

@@ -3,6 +3,10 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/broker/node_fixture.h"
 
 enum { VOTERS = 3, NODES = 5, TARGET_MS = 3000, SESSION_MS = 9000, HEARTBEAT_MS = 2000 };

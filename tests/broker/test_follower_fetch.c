@@ -1,10 +1,17 @@
 /* Tests how a leader handles follower fetches. Broker 1 is real and leads partition r-0. The test
  * sends the requests of its follower, broker 2. */
-#include "common/base/mem.h"
 #include "broker/api/fetch_session.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
+#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { WAIT_MS = 20000 };

@@ -1,5 +1,10 @@
 /* Online migration between the classic and consumer protocols (KIP-848). The round trip and the
  * refusal of user data are as observed on Apache Kafka 4.4.0. */
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/consumer_protocol_subscription.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/broker/consumer_group_fixture.h"
 
 /* A static classic member, which the range assignor puts first. */

@@ -2,6 +2,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { SECOND_MS = 1000, TIMEOUT_MS = 5000 };

@@ -2,6 +2,9 @@
  * than that factor, Apache Kafka 4.4.0 returns COORDINATOR_NOT_AVAILABLE and creates nothing. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/init_producer_id.h"
 #include "tests/broker/node_fixture.h"
 
 #define VOTER    "1@10.0.0.1:9093"

@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TOPICS = 200, CREATED_TOPICS = 20 };

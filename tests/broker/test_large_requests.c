@@ -4,6 +4,17 @@
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/list_config_resources.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
 
 enum { TOPICS = 210, FIXTURE_TOPICS = 2 };
 

@@ -3,6 +3,10 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { SESSION_MS = 3000 };

@@ -5,6 +5,11 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/support/metadata_inspect.h"
 

@@ -2,6 +2,12 @@
  * the first request of every kind of client moves a log ahead of the others. */
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/share_fetch.h"
+#include "common/wire/messages/write_txn_markers.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { PARTITIONS = 200 };

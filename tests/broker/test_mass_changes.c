@@ -2,6 +2,7 @@
  * out nor looks like a broken link. */
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { PARTITIONS = 300, SLICE = 2, STEPS_MAX = 2000000 };

@@ -2,6 +2,8 @@
  * repaired. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/metadata.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { RECORDS = 10, ANY_OP = SIM_ANY_OP };

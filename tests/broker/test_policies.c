@@ -3,6 +3,18 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/alter_policies.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_policies.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/topic_record.h"
 #include "tests/broker/three_broker_fixture.h"
 
 #define PASSES(error)  assert_int_equal(error, KAFKA_NONE)

@@ -4,6 +4,11 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_producers.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 struct batch_spec {

@@ -4,6 +4,8 @@
 #include "tests/broker/quorum_fixture.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/vote.h"
 
 static struct cluster cluster;
 

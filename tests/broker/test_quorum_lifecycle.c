@@ -1,5 +1,6 @@
 /* Tests a single-voter quorum: startup, commits, restarts, a crash at every file operation, and
  * disk failures. */
+#include "common/wire/messages/describe_quorum.h"
 #include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;

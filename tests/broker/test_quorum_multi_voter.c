@@ -1,5 +1,6 @@
 /* Tests quorums of three and five voters: the first election, replication, leader failover and log
  * divergence. */
+#include "common/wire/messages/describe_quorum.h"
 #include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;

@@ -1,5 +1,6 @@
 /* Tests writing, retaining, downloading, installing and validating metadata snapshots (KIP-630). */
 #include "broker/quorum/snapshot.h"
+#include "common/wire/messages/fetch_snapshot.h"
 #include "tests/broker/quorum_fixture.h"
 
 #define SNAPSHOT_BYTES "metadata.log.max.record.bytes.between.snapshots="

@@ -2,8 +2,10 @@
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/log/txn_batches.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/unit/log/txn_batches.h"
 
 enum { ABORTED = 1000, OPEN = 1001 };
 

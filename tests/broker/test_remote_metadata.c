@@ -3,6 +3,10 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/base/crc32c.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/unit/wire/hex.h"
 

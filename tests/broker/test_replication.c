@@ -3,6 +3,10 @@
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/node_fixture.h"
 
 enum { BROKERS = 3, CONTROLLER = 4, PARTITIONS = 2, SESSION_MS = 3000, LAG_MS = 1000 };

@@ -5,6 +5,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { PARTITIONS = 600, FOLLOWERS = THREE_BROKERS - 1 };

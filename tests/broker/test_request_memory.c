@@ -2,6 +2,9 @@
  * requests, in simulated time. Kafka has no shares, so the expected values are our own. */
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/memory/budget.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 /* The Produce requests of one principal get 375,000 bytes of this budget. */

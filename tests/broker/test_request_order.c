@@ -3,6 +3,12 @@
 #include "broker/connections/client_connection.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/allocate_producer_ids.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STALL_MS = 2000 };

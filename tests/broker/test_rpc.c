@@ -4,6 +4,7 @@
 #include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/node_fixture.h"
 
 static struct nodes *nodes;

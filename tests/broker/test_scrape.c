@@ -4,6 +4,13 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/initialize_share_group_state.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/produce.h"
 
 enum { PARTITIONS = 200, GROUPS = 4 };
 

@@ -6,6 +6,16 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/alter_self_healing.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_self_healing.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/node_fixture.h"
 
 enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };

@@ -5,8 +5,9 @@
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
-#include "tests/support/rng.h"
+#include "common/wire/messages/find_coordinator.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/rng.h"
 
 #define STATE_TOPIC "__share_group_state"
 

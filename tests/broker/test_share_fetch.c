@@ -3,6 +3,10 @@
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/share_acknowledge.h"
+#include "common/wire/messages/share_fetch.h"
 #include "tests/broker/share_consumer_fixture.h"
 
 static void test_start_offset_trails_by_one_write(void **state)

@@ -1,6 +1,20 @@
 /* Share groups in the group coordinator. "Observed" marks behaviour of Apache Kafka 4.4.0 that was
  * seen on the wire; the other expectations come from its source code. */
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_share_group_offsets.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/offset_delete.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/share_group_describe.h"
+#include "common/wire/messages/share_group_heartbeat.h"
+#include "common/wire/messages/update_features.h"
+#include "common/wire/messages/write_share_group_state.h"
 #include "tests/broker/consumer_group_fixture.h"
 
 enum { INTERVAL_MS = 1100 }; /* Longer than group.share.assignment.interval.ms. */

@@ -5,6 +5,16 @@
  * subtopology's tasks is a bit mask: active tasks in bits 0 to 7, and standbys in bits 8 to 15. */
 #include "broker/coordinator/group/streams/topology.h"
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/streams_group_describe.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
+#include "common/wire/messages/streams_group_topology_description_update.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/broker/consumer_group_fixture.h"
 
 typedef struct streams_group_heartbeat_request request_t;

@@ -8,6 +8,9 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/fetch.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 

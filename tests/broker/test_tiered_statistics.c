@@ -1,5 +1,6 @@
 /* Tests what DescribeStatistics and the metrics say about tiered storage. */
 #include "broker/server/scrape/scrape.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/tiered_fixture.h"
 

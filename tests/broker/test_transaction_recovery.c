@@ -5,6 +5,9 @@
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/end_txn.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/broker/transaction_fixture.h"
 
 static struct transactions *service_of(struct txn_fixture *f, const char *topic)

@@ -3,6 +3,10 @@
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/memory/budget.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/list_transactions.h"
 #include "common/wire/record_iterator.h"
 #include "tests/broker/transaction_fixture.h"
 

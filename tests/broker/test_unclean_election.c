@@ -3,6 +3,11 @@
  * and 2 host topic "u"; broker 3 keeps the quorum available. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { COMMON = 3, LOST = 2 };

@@ -1,6 +1,8 @@
 /* Tests that unsupported features return errors that clients treat as fatal. Otherwise a client
  * would retry forever without notifying its application. */
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_acls.h"
+#include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/single_broker_fixture.h"
 
 static void test_sasl(void **state)

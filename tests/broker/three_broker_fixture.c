@@ -3,6 +3,14 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/produce.h"
 
 static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
 

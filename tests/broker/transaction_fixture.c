@@ -2,6 +2,14 @@
 
 #include "broker/replica/replica.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/end_txn.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/txn_offset_commit.h"
+#include "common/wire/messages/write_txn_markers.h"
 
 void *call_leader(struct txn_fixture *f, const char *topic, int16_t key, int16_t version,
                   const void *request)

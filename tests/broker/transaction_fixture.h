@@ -2,6 +2,8 @@
  * commits offsets of t-0 for group "g". Functions return Kafka error codes unless stated. */
 #pragma once
 
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { ABORT, COMMIT };

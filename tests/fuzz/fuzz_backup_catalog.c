@@ -7,6 +7,7 @@
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/wire/messages/describe_backup.h"
 #include "tests/unit/tier_format/memory_store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

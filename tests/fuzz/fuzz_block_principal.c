@@ -3,6 +3,8 @@
  */
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/block_principal.h"
+#include "common/wire/messages/list_blocked_principals.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16 };

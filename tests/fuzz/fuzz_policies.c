@@ -4,6 +4,10 @@
  * The input is a series of steps: a byte that selects an API, and the body of a request. */
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_policies.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_policies.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16 };

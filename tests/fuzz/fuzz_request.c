@@ -8,7 +8,6 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/frame.h"
-#include "common/wire/messages.h"
 #include "tests/unit/wire/random_message.h"
 
 enum { MAX_FRAME_BYTES = 1 << 20 };

@@ -6,6 +6,9 @@
 #include "broker/tier/tier_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/restore_offsets.h"
+#include "common/wire/messages/restore_topic.h"
+#include "common/wire/messages/update_restore.h"
 #include "tests/broker/tiered_fixture.h"
 
 enum { STEPS_MAX = 12, DELAY_UNIT_MS = 100, RECORDS = 2 * TIERED_SEGMENT_RECORDS + 1 };

@@ -6,6 +6,9 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_self_healing.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_self_healing.h"
 #include "tests/broker/node_fixture.h"
 
 enum { BROKERS = 3, STEPS_MAX = 16, DELAY_UNIT_MS = 100 };

@@ -5,6 +5,9 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "tests/broker/single_broker_fixture.h"
 
 enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8 };

@@ -9,6 +9,7 @@
 #include "common/base/config.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_statistics.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
 

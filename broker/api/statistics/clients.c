@@ -3,6 +3,7 @@
 #include "broker/api/large_request.h"
 #include "broker/api/statistics/sections.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_statistics.h"
 
 struct client_listing {
     struct request *request;

@@ -10,6 +10,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_statistics.h"
 
 enum { MAX_ENTRIES = 10000, MAX_MEMORY_BYTES = 8 << 20 };
 

@@ -4,6 +4,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_statistics.h"
 
 void statistics_begin_partitions(struct statistics_call *call)
 {

@@ -4,6 +4,7 @@
 
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/tier/tier.h"
+#include "common/wire/messages/describe_statistics.h"
 
 struct api_context;
 

@@ -3,6 +3,7 @@
 #include "broker/controller/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_self_healing.h"
 
 enum { REQUEST_BROKERS_MAX = 256 };
 

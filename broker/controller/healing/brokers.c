@@ -6,6 +6,7 @@
 #include "broker/controller/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/controller/mixed_cluster.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 struct healing_broker *healing_broker_of(struct healing *healing, int32_t id)
 {

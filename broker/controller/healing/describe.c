@@ -2,6 +2,7 @@
  * waits for a commit, so it holds copies of everything. */
 #include "broker/controller/healing/healing_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_self_healing.h"
 
 enum { LISTED_MOVES_MAX = 4096 };
 

@@ -8,6 +8,7 @@
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/env/client_job.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/messages/broker_heartbeat.h"
 
 enum {
     INTERVAL_MIN_MS = 2000,

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/classic_member.h"
 #include "broker/coordinator/group/classic_records.h"
 #include "broker/coordinator/group/classic_sync.h"
+#include "common/wire/messages/describe_groups.h"
 
 /* In the order of the enum. No request sees a dead group. */
 static const char *const state_names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",

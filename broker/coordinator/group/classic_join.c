@@ -20,6 +20,7 @@
 #include "broker/coordinator/group/consumer/classic_adapter.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/base/utf8.h"
+#include "common/wire/messages/join_group.h"
 
 enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000, WARNING_INTERVAL_MS = 10000 };
 /* The group's record holds only the selected protocol. Kafka Connect's workers offer three. */

@@ -6,6 +6,7 @@
 #include "broker/coordinator/group/classic_sync.h"
 #include "broker/coordinator/group/consumer/classic_adapter.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/wire/messages/leave_group.h"
 
 enum { EXTRA_MEMBERS_MAX = 1000 };
 

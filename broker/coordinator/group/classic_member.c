@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/classic_join.h"
 #include "broker/coordinator/group/classic_leave.h"
+#include "common/wire/messages/join_group.h"
 
 static void charge_group(struct classic_group *group, int64_t bytes)
 {

@@ -2,6 +2,9 @@
 
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/classic_member.h"
+#include "common/wire/messages/group_metadata_key.h"
+#include "common/wire/messages/group_metadata_value.h"
+#include "common/wire/messages/join_group.h"
 
 enum { GROUP_VALUE_VERSION = 3 };
 

@@ -12,6 +12,8 @@
 #include "broker/coordinator/group/classic_records.h"
 #include "broker/coordinator/group/consumer/classic_adapter.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/sync_group.h"
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 

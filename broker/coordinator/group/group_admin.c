@@ -5,6 +5,9 @@
 #include "broker/env/audit.h"
 #include "common/base/utf8.h"
 #include "common/wire/acl_operations.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/list_groups.h"
 
 /* Limits a group ID in an error message, so that the message fits in a protocol string. */
 enum { GROUP_ID_SHOWN_MAX = 1024 };

@@ -10,6 +10,9 @@
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
 
 /* The error for a new member whose client has no memory left. The Java client (4.3.1) and
  * librdkafka (2.15) retry it after a backoff, whereas GROUP_MAX_SIZE_REACHED is fatal to them. */

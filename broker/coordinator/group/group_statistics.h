@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/metrics/change_table.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
 
 enum { DELETED_GROUPS_MAX = 1000, DELETED_GROUPS_MAX_BYTES = 256 << 10 };
 

@@ -1,5 +1,6 @@
 /* The groups of a shard, and the type of those that have no membership. */
 #include "broker/coordinator/group/group_internal.h"
+#include "common/wire/messages/group_metadata_key.h"
 
 static struct group_summary summarize_simple(const struct group *group UNUSED)
 {

@@ -8,6 +8,8 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
 
 bool held_offsets_is_hidden(const struct committed_offset *offset,
                             const struct image_topic *current)

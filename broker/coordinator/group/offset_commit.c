@@ -10,6 +10,11 @@
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
+#include "common/wire/messages/restore_offsets.h"
+#include "common/wire/messages/txn_offset_commit.h"
 
 enum {
     EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */

@@ -5,6 +5,8 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_delete.h"
 
 /* A group with no more offsets than this is always handled within one turn. */
 enum { OFFSETS_PER_CHECK = 512 };

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
+#include "common/wire/messages/offset_fetch.h"
 
 /* A group with fewer topics and partitions than this is always read within one turn. */
 enum { ITEMS_PER_CHECK = 1024 };

@@ -11,7 +11,8 @@
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/metrics/change_table.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
 
 struct offset_value {
     int64_t offset;

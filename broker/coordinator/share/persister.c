@@ -6,7 +6,7 @@
 #include "broker/rpc/batch.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/message_keys.h"
 
 enum {
     DEFAULT_TIMEOUT_MS = 60000,

@@ -1,6 +1,9 @@
 #include "broker/coordinator/share/state_messages.h"
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/read_share_group_state.h"
+#include "common/wire/messages/share_snapshot_value.h"
+#include "common/wire/messages/share_update_value.h"
+#include "common/wire/messages/write_share_group_state.h"
 
 /* Each schema declares its own struct for a state batch. */
 #define ASSERT_BATCH_LAYOUT(name)                                                                  \

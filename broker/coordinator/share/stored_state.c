@@ -4,7 +4,9 @@
  * it was damaged or deleted, the state is rebuilt from the updates that remain, as in Kafka. */
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/share_snapshot_key.h"
+#include "common/wire/messages/share_snapshot_value.h"
+#include "common/wire/messages/share_update_value.h"
 
 enum { RECORD_SHARE_SNAPSHOT = 0, RECORD_SHARE_UPDATE = 1 };
 

@@ -9,6 +9,9 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_offsets_to_txn.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
+#include "common/wire/messages/transaction_log_value.h"
 
 enum { BROKER_VERSION = 4 };
 

@@ -8,6 +8,8 @@
  * INVALID_TXN_STATE. Any other epoch is fenced. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/end_txn.h"
+#include "common/wire/messages/transaction_log_value.h"
 
 /* Decides the transaction. `version` is the transaction protocol version. */
 static enum kafka_error prepare(struct transaction *txn, bool commit, int16_t version,

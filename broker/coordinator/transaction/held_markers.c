@@ -13,6 +13,9 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/transaction_log_value.h"
+#include "common/wire/messages/write_txn_markers.h"
 
 enum { POLL_MS = 500, RESEND_MS = 2 * TXN_COMMIT_TIMEOUT_MS };
 

@@ -11,6 +11,8 @@
 #include "broker/env/audit.h"
 #include "broker/memory/budget.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/transaction_log_value.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
 static const enum kafka_error NEEDS_PRODUCER_ID = INT16_MIN;

@@ -9,6 +9,8 @@
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/transaction_log_value.h"
+#include "common/wire/messages/write_txn_markers.h"
 
 enum { RETRY_MS = 100, WARN_AFTER_MS = 5000 };
 

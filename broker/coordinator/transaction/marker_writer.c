@@ -8,6 +8,7 @@
 #include "broker/env/audit.h"
 #include "broker/log/write/txn_marker.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/write_txn_markers.h"
 
 struct marker_writes {
     struct transactions *service;

@@ -8,7 +8,9 @@
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/transaction/transaction.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/transaction_log_value.h"
+#include "common/wire/messages/write_txn_markers.h"
 
 /* The values of TransactionLogValue.TransactionStatus. */
 enum txn_status {

@@ -4,6 +4,9 @@
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/list_transactions.h"
+#include "common/wire/messages/transaction_log_value.h"
 
 /* Indexed by enum txn_status. The last two are valid filters, but are never stored. */
 static const char *const status_names[] = {"Empty",        "Ongoing",          "PrepareCommit",

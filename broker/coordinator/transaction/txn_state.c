@@ -1,6 +1,8 @@
 /* The state of transactional IDs, its records in __transaction_state, and shared helpers. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/transaction_log_key.h"
+#include "common/wire/messages/transaction_log_value.h"
 
 enum { RECORD_TRANSACTION = 0, WARNING_INTERVAL_MS = 10000 };
 

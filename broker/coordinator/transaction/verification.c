@@ -9,6 +9,7 @@
 #include "broker/replica/held_replicas.h"
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
 #include "common/wire/string_codec.h"
 
 enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };

@@ -8,6 +8,7 @@
 #include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum {
     PARTITIONS_PER_REQUEST = 500,

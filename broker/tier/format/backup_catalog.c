@@ -10,6 +10,8 @@
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/describe_backup.h"
 #include "common/wire/reflection.h"
 
 enum {

@@ -8,6 +8,8 @@
 #include "broker/tier/format/backup_check.h"
 
 #include "broker/tier/format/backup_objects.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/describe_backup.h"
 
 struct chain_check {
     struct remote_call call;

@@ -6,7 +6,8 @@
 #pragma once
 
 #include "common/wire/backup.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/describe_backup.h"
 
 struct object_call;
 

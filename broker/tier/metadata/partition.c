@@ -14,6 +14,8 @@
 #include "broker/rpc/batch.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 #include "common/wire/record_iterator.h"
 
 enum { POLL_INTERVAL_MS = 1000, BACKOFF_MS = 10, BACKOFF_DOUBLINGS_MAX = 7 };

@@ -3,7 +3,8 @@
 
 #include "broker/metadata/record_serde.h"
 #include "common/base/murmur2.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/remote_log_segment_metadata_record.h"
+#include "common/wire/messages/remote_log_segment_metadata_update_record.h"
 
 enum { TOPIC_NAME_MAX_BYTES = 249, CUSTOM_METADATA_MAX_BYTES = 64 << 10 };
 

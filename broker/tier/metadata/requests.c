@@ -10,7 +10,7 @@
 #include "broker/rpc/batch.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/produce.h"
 
 enum { PRODUCE_TIMEOUT_MS = 5000, PRODUCE_RETRY_MS = 30000 };
 

@@ -12,6 +12,8 @@
 #include "broker/log/write/txn_marker.h"
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/describe_restores.h"
 #include "common/wire/restore.h"
 
 enum { DAMAGED_STATES_MAX = 8 }; /* Limits what a tiered partition downloads. */

@@ -3,6 +3,8 @@
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/restore_offsets.h"
 #include "common/wire/restore.h"
 
 enum { OFFSETS_PER_REQUEST = 100, OFFSET_REQUESTS_MAX = 64, OFFSET_RETRY_MS = 10000 };

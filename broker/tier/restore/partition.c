@@ -10,6 +10,7 @@
 #include "broker/log/log.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/messages/update_restore.h"
 #include "common/wire/restore.h"
 
 enum { RESTORE_ATTEMPTS_MAX = 16 }; /* At a time, on one broker. */

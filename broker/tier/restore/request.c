@@ -8,6 +8,11 @@
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/describe_backup.h"
+#include "common/wire/messages/restore_topic.h"
+#include "common/wire/messages/update_restore.h"
 #include "common/wire/reflection.h"
 #include "common/wire/restore.h"
 

@@ -2,7 +2,7 @@
  * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/restore_topic.h"
 
 struct partition_restore;
 struct tier;

@@ -5,6 +5,7 @@
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/restore/restore.h"
 #include "broker/tier/tier_internal.h"
+#include "common/wire/messages/backup_description.h"
 
 /* What one partition will contain. */
 struct restore_plan {

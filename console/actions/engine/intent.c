@@ -5,6 +5,7 @@
  * failover of the controller only delays the reports. */
 #include "console/actions/engine/intent.h"
 
+#include "common/wire/messages/alter_self_healing.h"
 #include "console/model/healing.h"
 
 bool intent_awaits_controller(struct action_plan *plan, const struct model *m)

@@ -1,6 +1,8 @@
 #include "console/actions/engine/partition_requests.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/replica_dirs.h"

@@ -1,6 +1,7 @@
 #include "console/actions/engine/replica_dirs.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
 #include "console/actions/engine/action_ops.h"
 
 bool replica_dirs_await(struct action_plan *plan, const struct model *m)

@@ -1,5 +1,6 @@
 #include "console/actions/engine/replication_throttle.h"
 
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/healing.h"
 

@@ -6,6 +6,8 @@
  * just before the marker and lose new records, so it is fenced first. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/write_txn_markers.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"

@@ -6,6 +6,7 @@
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
 #include "console/actions/kinds/alter_configs.h"
 
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"

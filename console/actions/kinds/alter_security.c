@@ -8,6 +8,11 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
+#include "common/wire/messages/alter_client_quotas.h"
+#include "common/wire/messages/alter_policies.h"
+#include "common/wire/messages/alter_user_scram_credentials.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/delete_acls.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"

@@ -8,6 +8,10 @@
  * restore without end, so the action reports the error and stops following it. */
 #include <fnmatch.h>
 
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/describe_backup.h"
+#include "common/wire/messages/restore_topic.h"
+#include "common/wire/messages/take_over_topic.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/kinds.h"

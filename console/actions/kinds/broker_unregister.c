@@ -1,5 +1,6 @@
 /* Removes the registration of a stopped broker (KIP-631). */
 
+#include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"

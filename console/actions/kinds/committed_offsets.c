@@ -1,6 +1,8 @@
 #include "console/actions/kinds/committed_offsets.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_delete.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/cluster/admin_client.h"
 

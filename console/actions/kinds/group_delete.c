@@ -1,4 +1,5 @@
 /* Deletes a group that has no members, with its offsets (KIP-229). The plan's data is its type. */
+#include "common/wire/messages/delete_groups.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"

@@ -2,6 +2,7 @@
  * KIP-571). A row's `topic` is the member id, and its detail the instance id of a static member. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/leave_group.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/admin_client.h"

@@ -10,6 +10,7 @@
  * enforced. If the controller elects another replica, the outcome says so and counts that loss. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"

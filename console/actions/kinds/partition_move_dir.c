@@ -7,6 +7,7 @@
  * the journal with the current directories, so an undo also cancels the unfinished moves. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"

@@ -1,6 +1,7 @@
 #include "console/actions/kinds/policy_preview.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_policies.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/security_syntax.h"
 

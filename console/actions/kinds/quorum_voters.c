@@ -3,6 +3,8 @@
  * The row's old and new values are the voter's directory id, and its detail holds the listeners.
  * The quorum's leader checks that a new voter is reachable and has caught up. */
 
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/remove_raft_voter.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"

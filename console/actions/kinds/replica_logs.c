@@ -8,6 +8,8 @@
 #include "console/actions/kinds/replica_logs.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 
 enum { DEBUGGING_REPLICA_ID = -2, LATEST_TIMESTAMP = -1, PARTITIONS_PER_REQUEST = 500 };

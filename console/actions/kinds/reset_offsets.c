@@ -10,6 +10,7 @@
 #include <fnmatch.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_groups.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"

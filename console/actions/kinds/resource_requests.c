@@ -1,5 +1,9 @@
 #include "console/actions/kinds/resource_requests.h"
 
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "console/actions/engine/admin_request.h"
 
 void resource_requests_create_topics(struct admin_request *r, const struct resource_change *topics,

@@ -1,6 +1,8 @@
 #include "console/actions/kinds/share_offsets.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/delete_share_group_offsets.h"
 #include "console/actions/engine/admin_request.h"
 
 enum { NO_START_OFFSET = -1 };

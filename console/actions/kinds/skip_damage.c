@@ -3,6 +3,7 @@
  * that replica. The action is done when no live replica reports the range. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/skip_damage.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/damage.h"

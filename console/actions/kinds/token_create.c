@@ -1,6 +1,7 @@
 /* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_delegation_token.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"

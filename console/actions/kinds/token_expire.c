@@ -1,4 +1,5 @@
 /* Removes a delegation token. */
+#include "common/wire/messages/expire_delegation_token.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"

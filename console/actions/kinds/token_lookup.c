@@ -1,6 +1,7 @@
 #include "console/actions/kinds/token_lookup.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_delegation_token.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/cluster/responses/tokens.h"
 #include "console/model/time_format.h"

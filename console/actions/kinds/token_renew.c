@@ -1,5 +1,6 @@
 /* Moves the expiry of a delegation token, within the cluster's limits. */
 
+#include "common/wire/messages/renew_delegation_token.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"

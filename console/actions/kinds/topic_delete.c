@@ -1,4 +1,6 @@
 /* Deletes a topic, and undeletes or purges one whose data the cluster holds. */
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"

@@ -2,6 +2,7 @@
  * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_records.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"

@@ -2,6 +2,7 @@
  * nodes support a level, and refuses a downgrade that would lose metadata. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/update_features.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"

@@ -1,5 +1,7 @@
 /* `user block` and `user unblock`. They end when every node has applied the change. */
 
+#include "common/wire/messages/block_principal.h"
+#include "common/wire/messages/list_blocked_principals.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/kinds.h"

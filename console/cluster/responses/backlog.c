@@ -1,6 +1,7 @@
 /* Applies the responses that explain a group's lag (struct model_backlog). */
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/record_iterator.h"
 #include "console/cluster/responses/responses.h"
 

@@ -1,5 +1,6 @@
 #include "console/cluster/responses/broker_statistics.h"
 
+#include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"

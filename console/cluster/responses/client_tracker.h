@@ -5,7 +5,7 @@
  * tables take at most the two numbers of slots below; the traffic of other entries is `omitted`. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
 
 struct model;
 

@@ -1,6 +1,13 @@
 /* Applies responses about brokers, topics, partitions, offsets and the metadata quorum. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/list_partition_reassignments.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/text_format.h"

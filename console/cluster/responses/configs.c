@@ -1,6 +1,8 @@
 /* Applies DescribeConfigs and DescribeLogDirs responses. */
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"

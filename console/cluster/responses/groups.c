@@ -6,6 +6,13 @@
 #include "console/cluster/responses/groups.h"
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/share_group_describe.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/group_type.h"

@@ -1,7 +1,7 @@
 /* Applies responses about groups to the model, in steps that all group types share. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "console/model/model.h"
 
 /* The most that a partition of a group takes: its assignment, and its offset entry. */

@@ -1,6 +1,7 @@
 /* Applies DescribeSelfHealing to a snapshot. A value from a later release is shown as unknown. */
 #include "console/model/healing.h"
 
+#include "common/wire/messages/describe_self_healing.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/fields.h"
 

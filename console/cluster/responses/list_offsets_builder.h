@@ -4,7 +4,7 @@
  * list_offsets_builder_free(). */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum { LIST_OFFSETS_MAX_PARTITIONS = 2000 }; /* Partitions per request. */
 

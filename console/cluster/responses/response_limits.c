@@ -1,6 +1,7 @@
 #include "console/cluster/responses/response_limits.h"
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/reflection.h"
 
 /* No topic name and no host name is longer than NAME_BYTES. */

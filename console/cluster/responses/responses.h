@@ -7,7 +7,24 @@
  * shows its last position. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/describe_self_healing.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/list_partition_reassignments.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/share_group_describe.h"
+#include "common/wire/messages/streams_group_describe.h"
 #include "console/model/model.h"
 
 /* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */

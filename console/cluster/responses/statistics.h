@@ -4,7 +4,7 @@
  * and stays current for as long as that broker's passes complete. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "console/model/model.h"
 
 /* Applies the partitions of one page. Returns false if it names a topic, partition or replica that

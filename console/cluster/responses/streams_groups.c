@@ -3,6 +3,7 @@
  * A member's partitions are the input partitions of its active tasks, so the group's offsets and
  * lag are shown like those of a consumer group. Tasks of an unknown subtopology are ignored. */
 
+#include "common/wire/messages/streams_group_describe.h"
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/topology.h"

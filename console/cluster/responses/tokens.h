@@ -2,7 +2,7 @@
  * enters a snapshot, a plan or the journal. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_delegation_token.h"
 #include "console/model/model.h"
 
 /* The request for every token that the console's user may see. */

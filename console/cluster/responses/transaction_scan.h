@@ -11,7 +11,9 @@
  * TRANSACTION_CONFIRM_MS without a change of coordinators. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_producers.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/list_transactions.h"
 #include "console/model/transactions.h"
 
 #define TRANSACTION_STATE_TOPIC "__transaction_state"

@@ -1,5 +1,7 @@
 /* The fields of backups and restores. See rows.h for the notation. */
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_backup.h"
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "console/model/backup.h"
 #include "console/model/fields/rows.h"
 

@@ -17,11 +17,15 @@
 #include "broker/metadata/owned_moves.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/alter_self_healing.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/describe_self_healing.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/image_visitors.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/placement/cluster_fixture.h"
-#include "tests/support/image_visitors.h"
 
 enum {
     PARTITIONS = 333334,

@@ -6,6 +6,11 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/list_partition_reassignments.h"
+#include "common/wire/messages/list_transactions.h"
+#include "common/wire/messages/offset_commit.h"
 
 const void *mock_list_reassignments(struct mock_call *call)
 {

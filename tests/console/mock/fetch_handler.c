@@ -3,6 +3,7 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/fetch.h"
 #include "tests/console/mock/handlers.h"
 
 enum {

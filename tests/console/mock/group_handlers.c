@@ -5,6 +5,12 @@
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_fetch.h"
 
 enum { MOCK_GROUP_EPOCH = 7 };
 

@@ -5,6 +5,13 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
 
 static bool is_absent(const struct mock_call *call, int16_t api_key)
 {

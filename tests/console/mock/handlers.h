@@ -1,7 +1,7 @@
 /* The mock cluster's request handlers. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/wire.h"
 #include "tests/console/mock/cluster_state.h"
 
 #define MOCK_HOST "127.0.0.1"

@@ -11,8 +11,9 @@
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/net/net.h"
-#include "tests/console/mock/handlers.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/model/clock.h"
+#include "tests/console/mock/handlers.h"
 
 enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 128 };
 

@@ -4,6 +4,9 @@
 
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/statistics.h"
 #include "tests/console/mock/handlers.h"
 #include "tests/console/simulation/world.h"

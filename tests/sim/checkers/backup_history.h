@@ -9,6 +9,7 @@
 
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/batch.h"
+#include "common/wire/messages/backup_description.h"
 #include "tests/sim/simulation.h"
 
 enum { BACKUP_TOPICS_MAX = TOPICS_MAX + 4 };

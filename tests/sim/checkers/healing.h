@@ -3,6 +3,7 @@
 #pragma once
 
 #include "broker/metadata/image.h"
+#include "common/wire/messages/describe_self_healing.h"
 #include "tests/sim/simulation.h"
 
 /* The safety rules (healing_moves.c). */

@@ -13,6 +13,7 @@
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/describe_self_healing.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/image_visitors.h"

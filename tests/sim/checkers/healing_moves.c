@@ -21,10 +21,11 @@
 #include "broker/metadata/owned_moves.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/healing.h"
-#include "tests/support/metadata_inspect.h"
 #include "tests/support/image_visitors.h"
+#include "tests/support/metadata_inspect.h"
 
 enum { MOVES_PER_REPLICA_MAX = 3, FULL_PERCENT = 95, POLL_US = 20000 };
 enum { DRIFT_PERCENT = 15, BURST_US = 500000, STALLED_US = 50000000 };

@@ -8,6 +8,7 @@
 
 #include "broker/env/object_store.h"
 #include "common/base/assert.h"
+#include "common/wire/messages/backup_description.h"
 
 enum { AMID_FAULTS_PERCENT = 75, THIRD_CLUSTER_PERCENT = 25, LOST_OBJECT_PERCENT = 12 };
 enum { RIVAL_GENERATION = 1000, RIVAL_WRITES_MS = 2500, STORE_FAULTS_END_MS = 5000 };

@@ -5,6 +5,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/vote.h"
 
 enum { GAP_MIN_MS = 300, GAP_MAX_MS = 2000, SMALL_JUMP_MAX = 100000, LARGE_JUMP = 50000000 };
 

@@ -8,6 +8,9 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/metadata.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 

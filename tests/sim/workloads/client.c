@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/metadata.h"
 
 enum { FRAME_MAX_BYTES = 64 << 20, METADATA_TIMEOUT_MS = 2000, REROUTE_PAUSE_MS = 100 };
 enum { ROUTES_MAX = 128 };

@@ -6,7 +6,7 @@
 #include "common/base/arena.h"
 #include "common/client/cluster.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/wire.h"
 
 struct sim_client;
 

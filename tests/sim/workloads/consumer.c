@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/format.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "broker/log/format/format.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 #include "common/wire/record_iterator.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"

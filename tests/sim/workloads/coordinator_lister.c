@@ -1,5 +1,8 @@
 /* Lists groups and transactions, and describes the KIP-848 group, while they change and move. */
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/list_transactions.h"
 #include "tests/sim/workloads/rebalancer.h"
 
 enum { THINK_MS = 1000, FILTER_ENTRIES_MAX = 10 };

@@ -9,6 +9,13 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/consumer_protocol_subscription.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/sim/simulation.h"
 
 enum { SESSION_MS = 6000, REBALANCE_MS = 4000, TIMEOUT_MS = 2500, MEMBER_ID_MAX = 128 };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/workloads/transactions.h"
 
 enum { THINK_MS = 120, LIVE_KEYS = 12 };

@@ -8,6 +8,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/alter_replica_log_dirs.h"
 #include "tests/sim/simulation.h"
 #include "tests/support/replica_access.h"
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/sim/simulation.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 3000, RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };

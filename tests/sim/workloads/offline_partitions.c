@@ -5,6 +5,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/workloads/tiering.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "tests/sim/simulation.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 1500, PREFERRED = 0 };

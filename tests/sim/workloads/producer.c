@@ -12,9 +12,11 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/exemptions.h"
-#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/checkers/lost_records.h"
 
 enum { QUEUE_BATCHES = 5, BATCH_RECORDS = 12, TIMEOUT_MS = 1500 };
 

@@ -8,6 +8,8 @@
 
 #include "broker/metadata/internal_topics.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/list_partition_reassignments.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/workloads/tiering.h"
 

@@ -3,6 +3,9 @@
 
 #include <stdio.h>
 
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/offset_commit.h"
+
 int32_t rebalancer_list_partitions(const struct topic_plan *topic, uint32_t mask,
                                    struct arena *arena, int32_t **partitions)
 {

@@ -3,6 +3,11 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/consumer_protocol_subscription.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/sim/workloads/rebalancer.h"
 
 enum { EMBEDDED_VERSION = 1, SESSION_MS = 6000 };

@@ -3,6 +3,7 @@
  * Each topic is the source of one stateful subtopology, so its partitions stand for the tasks. The
  * broker must create the first subtopology's changelog; the others use their sources. */
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
 #include "tests/sim/workloads/rebalancer.h"
 
 typedef struct streams_group_heartbeat_request_task_ids reported_tasks;

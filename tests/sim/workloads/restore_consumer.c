@@ -10,6 +10,8 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/offset_fetch.h"
 #include "common/wire/record_iterator.h"
 
 enum { THINK_MS = 40, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 22 };

@@ -4,6 +4,12 @@
 #include <sys/param.h>
 
 #include "broker/metadata/image.h"
+#include "common/wire/messages/claim_prefix.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/restore_topic.h"
+#include "common/wire/messages/take_over_topic.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 

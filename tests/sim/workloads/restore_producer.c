@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 100, KEYS_PER_CLUSTER = 1 << 24, MIN_ACKED = 5 };

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/sim/workloads/share_group.h"
 
 enum { THINK_MS = 1000, FINAL_THINK_MS = 200, FINAL_FETCHES = 3, RESOURCE_GROUP = 32 };

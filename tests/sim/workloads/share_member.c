@@ -7,6 +7,9 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/messages/share_acknowledge.h"
+#include "common/wire/messages/share_fetch.h"
+#include "common/wire/messages/share_group_heartbeat.h"
 #include "common/wire/record_iterator.h"
 #include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/share_group.h"

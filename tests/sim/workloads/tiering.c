@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 

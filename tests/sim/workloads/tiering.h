@@ -5,6 +5,7 @@
  * retention, DeleteRecords and disabling, and one by being deleted and created again. */
 #pragma once
 
+#include "common/wire/messages/create_topics.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/tiered_retention.h"
 #include "tests/sim/faults/object_damage.h"

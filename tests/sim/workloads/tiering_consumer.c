@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/fetch.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/tiering.h"
 

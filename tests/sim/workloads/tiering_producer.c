@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 100, DELETED_TOPIC_PERCENT = 25 };

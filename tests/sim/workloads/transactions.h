@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
+#include "common/wire/messages/fetch.h"
 #include "tests/sim/checkers/transactions.h"
 #include "tests/sim/simulation.h"
 

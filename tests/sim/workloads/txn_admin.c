@@ -3,6 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 100, RESOURCE_TOPIC = 2, KEY_TYPE_TRANSACTION = 1, SAFE_DOWNGRADE = 2 };

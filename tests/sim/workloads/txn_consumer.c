@@ -10,6 +10,8 @@
 #include "tests/sim/workloads/tiering.h"
 
 #include "broker/metadata/internal_topics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/offset_fetch.h"
 #include "common/wire/record_iterator.h"
 
 enum { THINK_MS = 150, REREAD_THINK_MS = 50, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 20 };

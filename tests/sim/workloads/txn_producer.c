@@ -10,6 +10,12 @@
 
 #include "broker/metadata/internal_topics.h"
 #include "common/base/assert.h"
+#include "common/wire/messages/add_offsets_to_txn.h"
+#include "common/wire/messages/add_partitions_to_txn.h"
+#include "common/wire/messages/end_txn.h"
+#include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/txn_offset_commit.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/transactions.h"

@@ -11,6 +11,11 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/produce.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, UNCLEAN = 1, PARTITIONS_MAX = ROUTE_PARTITIONS_MAX };

@@ -9,11 +9,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
 #include "broker/server/server_internal.h"
-#include "broker/quorum/quorum_internal.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/remove_raft_voter.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/simulation.h"

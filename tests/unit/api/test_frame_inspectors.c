@@ -10,7 +10,8 @@
 #include "broker/api/frame_inspectors.h"
 #include "broker/log/write/frame_summary.h"
 #include "common/wire/batch.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/produce.h"
 
 static const struct env env;
 

@@ -7,7 +7,7 @@
 
 #include "broker/api/handlers.h"
 #include "common/base/mem.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/request_response.h"
 
 enum { RANGES_MAX = 2, RANGE_BYTES = 1 << 30 };

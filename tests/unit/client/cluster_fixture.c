@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/describe_cluster.h"
 
 static void *transport_connect(void *ctx, const char *host, uint16_t port,
                                struct cluster_link *link)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "common/client/cluster.h"
+#include "common/wire/messages/metadata.h"
 #include "tests/unit/client/fake_broker.h"
 
 enum { MAX_CONNS = 64, FRAMES_WAITING = 32 };

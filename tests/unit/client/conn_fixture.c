@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/describe_cluster.h"
 
 static void on_send(void *ctx, struct buf *frame)
 {

@@ -10,7 +10,8 @@
 
 #include "common/base/buf.h"
 #include "common/client/conn.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_cluster.h"
 
 /* A request as the broker sees it. */
 struct fake_request {

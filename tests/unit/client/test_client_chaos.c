@@ -3,8 +3,10 @@
  * faults stop. */
 #include <string.h>
 
-#include "tests/support/rng.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "tests/support/rng.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 enum { SEEDS = 300, STEPS = 150, LIMIT_MS = 3000, SLACK_MS = 1 };

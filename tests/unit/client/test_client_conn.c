@@ -1,6 +1,8 @@
 /* Tests of response matching, timeouts and disconnects on a single connection. */
 #include <string.h>
 
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/produce.h"
 #include "tests/unit/client/conn_fixture.h"
 
 static void responses_match_requests_in_order(void **state)

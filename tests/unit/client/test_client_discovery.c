@@ -2,6 +2,9 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/metadata.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void a_broker_is_found_by_metadata(void **state)

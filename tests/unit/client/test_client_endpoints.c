@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void respond_with_controllers(struct cluster_fixture *fx, const char *name)

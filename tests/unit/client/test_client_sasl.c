@@ -5,8 +5,10 @@
 #include "common/base/mem.h"
 #include "common/client/sasl.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/client/conn_fixture.h"
+#include "common/wire/messages/sasl_authenticate.h"
+#include "common/wire/messages/sasl_handshake.h"
 #include "tests/unit/client/cluster_fixture.h"
+#include "tests/unit/client/conn_fixture.h"
 
 /* A fake mechanism with two round trips. The client sends "hello" and "me", and expects the replies
  * "who" and "ok". */

@@ -2,6 +2,11 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/metadata.h"
 #include "tests/unit/client/conn_fixture.h"
 
 static void the_handshake_goes_first_at_our_highest_version(void **state)

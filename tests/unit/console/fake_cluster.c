@@ -8,7 +8,13 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_quorum.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/offset_fetch.h"
 
 struct admin_client *fake;
 

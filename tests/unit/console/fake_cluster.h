@@ -4,7 +4,7 @@
 
 #include <uv.h>
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/admin_client.h"
 
 enum { LEADER = 1, FOLLOWER = 2, MAX_REQUESTS = 400 };

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/term/key_bindings.h"

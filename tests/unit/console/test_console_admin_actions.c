@@ -8,9 +8,14 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
-#include "console/actions/engine/journal_entry.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"

@@ -9,9 +9,9 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "common/wire/messages.h"
-#include "tests/console/mock/mock.h"
+#include "common/wire/messages/offset_commit.h"
 #include "console/cluster/admin_client.h"
+#include "tests/console/mock/mock.h"
 
 static uv_loop_t loop;
 static struct admin_client *client;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/model/broker_pauses.h"

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/client_tracker.h"
 #include "console/model/broker_status.h"
 #include "console/model/recording/codec.h"

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/responses.h"
 
 static void set_topic(struct model *m, uint64_t id, int64_t now_ms)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/wire/messages/describe_log_dirs.h"
 #include "console/actions/engine/action.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"

@@ -7,8 +7,9 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/engine/journal_entry.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/kinds.h"
 #include "tests/unit/console/action_fixture.h"
 

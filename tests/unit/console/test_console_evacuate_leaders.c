@@ -9,14 +9,15 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/metadata.h"
+#include "console/actions/action_executor.h"
 #include "console/actions/journal/journal.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/replica_logs.h"
 #include "console/app/command_table.h"
-#include "console/actions/action_executor.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "console/actions/kinds/replica_logs.h"
 
 static struct cluster_state cluster;
 static struct action action;

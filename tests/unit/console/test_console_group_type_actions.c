@@ -7,6 +7,9 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/delete_share_group_offsets.h"
+#include "common/wire/messages/describe_groups.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/partition_requests.h"

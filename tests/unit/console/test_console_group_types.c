@@ -6,6 +6,10 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/share_group_describe.h"
+#include "common/wire/messages/streams_group_describe.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/causes.h"
 #include "console/model/group_obstacle.h"

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_self_healing.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"

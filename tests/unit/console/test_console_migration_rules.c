@@ -9,6 +9,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller.h"
+#include "common/wire/messages/describe_configs.h"
 #include "console/migration/rules.h"
 
 /* Evaluates a NULL-terminated list of KEY=VALUE configs. */

@@ -9,10 +9,11 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/statistics.h"
-#include "console/cluster/poller_internal.h"
 #include "console/cluster/poller.h"
+#include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/field_value.h"
 #include "tests/unit/console/fake_cluster.h"

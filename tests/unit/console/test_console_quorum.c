@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_quorum.h"
 #include "console/cluster/responses/responses.h"
 
 /* Applies a DescribeQuorum response with three voters' last fetch times (-1 for never). */

@@ -7,9 +7,11 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/list_partition_reassignments.h"
+#include "console/actions/engine/admin_request.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
-#include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

@@ -8,12 +8,13 @@
 #include <cmocka.h>
 
 #include "common/wire/batch.h"
+#include "common/wire/messages/fetch.h"
 #include "console/model/model.h"
+#include "console/model/time_format.h"
 #include "console/records/batch_reader.h"
 #include "console/records/format.h"
 #include "console/records/record_list.h"
 #include "console/records/tail_search.h"
-#include "console/model/time_format.h"
 
 /* Appends a batch of three records at offset `base`, with keys "a", null and "c". */
 static void add_batch(struct bytes *out, int64_t base, enum batch_codec codec, uint16_t flags)

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/offset_commit.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/term/key_bindings.h"

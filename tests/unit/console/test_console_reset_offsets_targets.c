@@ -9,11 +9,11 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/offset_delete.h"
+#include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/offsets_csv.h"
-#include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/group_fixture.h"
 
 /* The reset cannot be confirmed until the offsets for the timestamp have been fetched. */

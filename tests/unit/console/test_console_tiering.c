@@ -9,6 +9,10 @@
 
 #include "common/base/buf.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/statistics.h"

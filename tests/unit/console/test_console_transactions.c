@@ -6,6 +6,9 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_producers.h"
+#include "common/wire/messages/describe_transactions.h"
+#include "common/wire/messages/list_transactions.h"
 #include "console/actions/engine/action.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/transaction_scan.h"

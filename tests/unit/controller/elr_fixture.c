@@ -1,5 +1,8 @@
 #include "tests/unit/controller/elr_fixture.h"
 
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+
 enum { ALTER_PARTITION = 56, INCREMENTAL = 44, SET = 0, UNSET = 1 };
 
 void cluster_start(struct cluster *cluster, const char *min_isr)

@@ -1,6 +1,10 @@
 /* Tests broker registration, fencing, leader failover and controlled shutdown. */
 #include "tests/unit/controller/fixture.h"
 
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/broker_registration_change_record.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/unit/metadata/record_builders.h"
 
 static const struct image *image_of(const struct fixture *fixture)

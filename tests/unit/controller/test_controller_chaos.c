@@ -1,10 +1,22 @@
 /* Sends the controller random, often invalid broker and admin requests. The controller must not
  * crash or resign without cause, and its images must stay consistent. A replica that may lack
  * acknowledged records must not be elected unless the partition is marked as recovering. */
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/unregister_broker.h"
+#include "common/wire/messages/update_features.h"
+#include "tests/support/image_visitors.h"
 #include "tests/support/rng.h"
 #include "tests/unit/controller/durability_checker.h"
 #include "tests/unit/metadata/record_builders.h"
-#include "tests/support/image_visitors.h"
 
 enum { STEPS = 400, SEEDS = 200, HELD = 6 };
 

@@ -2,6 +2,11 @@
  * that partition. */
 #include "tests/unit/controller/fixture.h"
 
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/partition_change_record.h"
 #include "tests/unit/metadata/record_builders.h"
 
 /* Brokers 1 and 2 have one log directory each. Topic "alone" is on broker 1. Topics "both" and

@@ -1,4 +1,7 @@
 /* Tests preferred and unclean elections through ElectLeaders. */
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ELECT_LEADERS = 43, REASSIGN = 45, PREFERRED = 0, UNCLEAN = 1 };

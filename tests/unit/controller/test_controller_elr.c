@@ -1,5 +1,10 @@
 /* Tests how replicas enter and leave the eligible leader replicas (ELR, KIP-966), and elections
  * from the ELR. */
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "tests/unit/controller/elr_fixture.h"
 
 enum { ELECT = 43, REASSIGN = 45, UNREGISTER = 64, ASSIGN_DIRECTORIES = 73 };

@@ -1,5 +1,7 @@
 /* Tests enabling and disabling eligible leader replicas (KIP-966), and the feature's restrictions
  * on min.insync.replicas. */
+#include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/unit/controller/elr_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 

@@ -1,6 +1,12 @@
 /* Tests changes to many partitions, which are appended in slices. As in Kafka's
  * ReplicationControlManager, the record that fences or registers a broker comes last. */
 #include "broker/controller/controller_internal.h"
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/assign_replicas_to_dirs.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { SLICE = 4, PARTITIONS = 600 };

@@ -1,6 +1,11 @@
 /* Tests UpdateFeatures and UnregisterBroker. */
 #include "broker/controller/controller_internal.h"
 #include "common/acl/acl.h"
+#include "common/wire/messages/controller_registration.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/unregister_broker.h"
+#include "common/wire/messages/unregister_controller.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/unit/controller/fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 

@@ -1,4 +1,6 @@
 /* Tests AlterPartition validation and responses. */
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ALTER_PARTITION = 56, MEMBERS_MAX = 4 };

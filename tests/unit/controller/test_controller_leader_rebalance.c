@@ -1,5 +1,8 @@
 /* Tests automatic preferred leader election (auto.leader.rebalance.enable). */
 #include "broker/controller/controller_internal.h"
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/broker_heartbeat.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { INTERVAL_MS = 60000, BROKERS = 3 };

@@ -1,7 +1,11 @@
 /* Tests malformed and oversized requests, and failures to append to the metadata log. */
+#include "common/base/utf8.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/update_features.h"
 #include "tests/unit/controller/elr_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
-#include "common/base/utf8.h"
 
 enum { UPDATE_FEATURES = 57, INCREMENTAL = 44 };
 

@@ -1,4 +1,8 @@
 /* Tests starting, completing, redirecting and cancelling partition reassignments. */
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/list_partition_reassignments.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ALTER = 45, LIST = 46, ALTER_PARTITION = 56, IDS_MAX = 6, BROKERS = 6 };

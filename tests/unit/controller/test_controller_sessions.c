@@ -1,4 +1,5 @@
 /* Tests broker session expiry and fencing. */
+#include "common/wire/messages/broker_heartbeat.h"
 #include "tests/unit/controller/fixture.h"
 
 static const struct image *image_of(const struct fixture *fixture)

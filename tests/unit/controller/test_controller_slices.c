@@ -1,5 +1,7 @@
 /* Tests requests that take several turns. Kafka's controller appends a request's records as one
  * batch and runs one request at a time (QuorumController, 4.3.1); slices must not change that. */
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/create_topics.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { TOPICS = 20 };

@@ -1,4 +1,9 @@
 /* Tests creating, growing and deleting topics, changing configs, and allocating producer ids. */
+#include "common/wire/messages/allocate_producer_ids.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/unit/controller/fixture.h"
 
 static const struct image *image_of(const struct fixture *fixture)

@@ -1,5 +1,7 @@
 /* Tests elections when no in-sync replica is left. Source: KIP-966, whose unclean recovery elects
  * the log with the highest last epoch and then the highest end offset. */
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "tests/unit/controller/elr_fixture.h"
 
 typedef struct broker_heartbeat_request_log_position position;

@@ -1,6 +1,14 @@
 #include "tests/unit/coordinator/request_helpers.h"
 
 #include "common/base/mem.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_delete.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/sync_group.h"
 
 static const int32_t local_only[] = {LOCAL_BROKER};
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/coordinator/group/group.h"
+#include "common/wire/messages/join_group.h"
 #include "tests/unit/replica/fixture.h"
 
 struct test_call {

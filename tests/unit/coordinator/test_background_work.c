@@ -1,6 +1,13 @@
 /* The group coordinator's work in slices and on workers, while its state changes. In the simulator
  * a slice ends after a few items, and a job finishes only while the fixture runs. */
 #include "broker/coordinator/group/group_internal.h"
+#include "common/wire/messages/consumer_group_describe.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/list_groups.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_delete.h"
+#include "common/wire/messages/offset_fetch.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { WIDE_PARTITIONS = 5000, GROUPS = 30 };

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum {

@@ -1,4 +1,7 @@
 /* Edge cases of Kafka's classic group protocol, one rule per test. */
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };

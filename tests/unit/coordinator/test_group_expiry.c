@@ -1,5 +1,6 @@
 /* Expiry of committed offsets (KIP-211). */
 #include "broker/coordinator/group/group_internal.h"
+#include "common/wire/messages/offset_commit.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };

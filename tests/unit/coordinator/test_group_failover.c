@@ -1,6 +1,8 @@
 /* Replication and failover of a __consumer_offsets partition with two replicas. The test acts as
  * the follower, broker 2. */
 #include "broker/coordinator/group/group_internal.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };

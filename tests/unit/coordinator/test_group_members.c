@@ -2,6 +2,9 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };

@@ -5,6 +5,9 @@
 
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/memory/budget.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { BUDGET_BYTES = 64 << 20, SMALL_SHARE_BYTES = 400000, PARTITIONS = 40, NAME_BYTES = 100 };

@@ -1,4 +1,8 @@
 /* Committing, fetching and deleting offsets. */
+#include "common/wire/messages/group_metadata_key.h"
+#include "common/wire/messages/group_metadata_value.h"
+#include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/offset_fetch.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };

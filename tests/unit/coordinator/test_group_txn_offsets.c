@@ -5,6 +5,9 @@
 #include <stdlib.h>
 
 #include "broker/coordinator/group/group_internal.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/offset_commit_value.h"
+#include "common/wire/messages/offset_fetch.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_OFFSET = -1, NO_GENERATION = -1 };

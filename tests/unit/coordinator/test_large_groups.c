@@ -1,5 +1,8 @@
 /* Very large groups and requests must not block the event loop. */
 #include "common/base/mem.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/sync_group.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 /* Joins with 32 protocols unique to this member, followed by 32 that all members share. */

@@ -4,7 +4,15 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/broker_registration_change_record.h"
+#include "common/wire/messages/config_record.h"
+#include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/producer_ids_record.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/remove_topic_record.h"
+#include "common/wire/messages/topic_record.h"
 
 void put_topic(struct record_list *list, const char *name, struct uuid id)
 {

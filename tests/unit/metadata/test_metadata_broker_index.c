@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
-#include "common/wire/messages.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
 #include "tests/support/image_visitors.h"

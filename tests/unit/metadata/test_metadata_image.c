@@ -9,11 +9,13 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
-#include "tests/support/rng.h"
-#include "common/wire/messages.h"
-#include "tests/unit/metadata/record_builders.h"
-#include "tests/support/metadata_inspect.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/zk_migration_record.h"
 #include "tests/support/image_visitors.h"
+#include "tests/support/metadata_inspect.h"
+#include "tests/support/rng.h"
+#include "tests/unit/metadata/record_builders.h"
 
 static int64_t next_offset;
 

@@ -8,7 +8,11 @@
 
 #include "broker/metadata/record_serde.h"
 #include "broker/metadata/security_entries.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/access_control_entry_record.h"
+#include "common/wire/messages/client_quota_record.h"
+#include "common/wire/messages/remove_access_control_entry_record.h"
+#include "common/wire/messages/remove_user_scram_credential_record.h"
+#include "common/wire/messages/user_scram_credential_record.h"
 #include "tests/support/metadata_inspect.h"
 
 static struct image_delta delta;

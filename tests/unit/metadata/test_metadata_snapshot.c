@@ -9,10 +9,12 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
-#include "tests/support/rng.h"
-#include "common/wire/messages.h"
-#include "tests/unit/metadata/record_builders.h"
+#include "common/wire/messages/partition_record.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/register_controller_record.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/rng.h"
+#include "tests/unit/metadata/record_builders.h"
 
 static struct uuid id_of(uint64_t n)
 {

@@ -1,6 +1,10 @@
 #include "tests/unit/quorum/fake_peers.h"
 
 #include "broker/log/log.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/fetch_snapshot.h"
+#include "common/wire/messages/k_raft_version_record.h"
+#include "common/wire/messages/voters_record.h"
 
 static void on_send(void *ctx, const struct quorum_outbound_request *send)
 {

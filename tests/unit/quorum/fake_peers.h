@@ -14,7 +14,7 @@
 #include "broker/quorum/quorum.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/fetch.h"
 #include "tests/sim/env/sim.h"
 
 enum { LEADER = 2, EPOCH = 5, FETCH = 1, BEGIN = 53, FETCH_SNAPSHOT = 59, PEERS = 8 };

@@ -3,6 +3,10 @@
 
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/end_quorum_epoch.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/vote.h"
 
 enum { ALLOWANCE = 1000000, ALLOWANCE_AT_START = 10000000, RECOVERY_GAP = 100000 };
 

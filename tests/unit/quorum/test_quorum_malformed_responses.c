@@ -2,6 +2,7 @@
 #include "tests/unit/quorum/fake_peers.h"
 
 #include "broker/log/log.h"
+#include "common/wire/messages/fetch.h"
 
 static void diverging_epoch_without_offset_is_ignored(void **state)
 {

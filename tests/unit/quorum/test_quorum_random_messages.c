@@ -1,6 +1,14 @@
 /* Sends random requests and responses to a voter and checks that it never crashes. */
 #include "broker/log/log.h"
 #include "common/base/mem.h"
+#include "common/wire/messages/add_raft_voter.h"
+#include "common/wire/messages/begin_quorum_epoch.h"
+#include "common/wire/messages/end_quorum_epoch.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/fetch_snapshot.h"
+#include "common/wire/messages/remove_raft_voter.h"
+#include "common/wire/messages/update_raft_voter.h"
+#include "common/wire/messages/vote.h"
 #include "tests/support/rng.h"
 #include "tests/unit/quorum/fake_peers.h"
 

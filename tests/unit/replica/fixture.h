@@ -12,7 +12,6 @@
 #include "broker/replica/replica.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 #include "tests/sim/env/sim.h"
 #include "tests/unit/metadata/record_builders.h"
 

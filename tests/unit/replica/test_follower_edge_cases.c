@@ -3,6 +3,8 @@
 
 #include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum { LEADER = 2, RECORDS = 10 };
 static const int32_t pair[] = {1, LEADER};

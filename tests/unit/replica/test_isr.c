@@ -1,5 +1,7 @@
 /* ISR changes, read replica selection and leader isolation. The test acts as the controller and as
  * the follower, broker 2. */
+#include "common/wire/messages/alter_partition.h"
+#include "common/wire/messages/broker_registration_change_record.h"
 #include "tests/unit/replica/fixture.h"
 
 enum { EPOCH = 7 };

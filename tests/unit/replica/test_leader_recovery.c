@@ -1,10 +1,14 @@
 /* Leader recovery, and the follower's refusal to truncate committed records. The test acts as the
  * controller and as brokers 2 and 3. */
 #include "broker/log/cleaner/removal.h"
-#include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 #include "broker/replica/log_position.h"
 #include "broker/replica/statistics.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/list_offsets.h"
+#include "common/wire/messages/offset_for_leader_epoch.h"
+#include "common/wire/messages/partition_change_record.h"
 #include "tests/unit/replica/fixture.h"
 
 enum { TIMEOUT_MS = 10000, LOCAL_END = 4, BROKERS = 3 };

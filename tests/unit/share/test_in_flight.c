@@ -9,6 +9,7 @@
 #include "broker/share/in_flight.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/share_fetch.h"
 #include "tests/support/rng.h"
 
 static struct in_flight_actor actor_of(uint64_t owner, int32_t delivery_count_limit)

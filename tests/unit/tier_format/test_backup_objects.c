@@ -11,6 +11,8 @@
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/describe_backup.h"
 #include "tests/unit/tier_format/memory_store.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, reset, reset)

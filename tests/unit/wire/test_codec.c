@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "common/wire/messages.h"
 #include "common/wire/codec_table.h"
 #include "tests/unit/wire/random_message.h"
 

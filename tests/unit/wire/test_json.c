@@ -9,7 +9,9 @@
 
 #include "common/base/utf8.h"
 #include "common/wire/json.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/client_quota_record.h"
+#include "common/wire/messages/config_record.h"
+#include "common/wire/messages/partition_change_record.h"
 
 static void assert_json(const struct wire_message *schema, int16_t version, const void *message,
                         const char *expected)

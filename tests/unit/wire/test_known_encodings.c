@@ -6,7 +6,16 @@
 
 #include <cmocka.h>
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/consumer_group_member_metadata_value.h"
+#include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/messages/end_txn_marker.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/offset_commit_key.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/topic_record.h"
 #include "tests/unit/wire/hex.h"
 #include "tests/unit/wire/random_message.h"
 

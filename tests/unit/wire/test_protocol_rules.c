@@ -8,7 +8,15 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
+#include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/fetch.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/partition_change_record.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/topic_record.h"
 #include "tests/unit/wire/hex.h"
 
 static enum err decode_hex(const struct wire_message *m, int16_t version, const char *hex,

@@ -5,6 +5,10 @@
 #include "broker/coordinator/group/classic_sync.h"
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
 #include "broker/coordinator/group/consumer/migration.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/sync_group.h"
 
 static enum kafka_error check_join(const struct modern_group *group,
                                    const struct join_group_request *request,

@@ -3,6 +3,10 @@
 #include "broker/coordinator/group/consumer/consumer_group.h"
 
 #include "broker/coordinator/group/consumer/migration.h"
+#include "common/wire/messages/consumer_group_current_member_assignment_value.h"
+#include "common/wire/messages/consumer_group_metadata_value.h"
+#include "common/wire/messages/consumer_group_regular_expression_value.h"
+#include "common/wire/messages/consumer_group_target_assignment_member_value.h"
 
 struct modern_group *consumer_group_find(struct group_shard *shard, struct wire_str id)
 {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/messages/consumer_group_member_metadata_value.h"
 
 typedef struct consumer_group_member_metadata_value member_metadata;
 typedef struct consumer_group_member_metadata_value_classic_member_metadata classic_metadata;

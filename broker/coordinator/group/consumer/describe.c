@@ -1,5 +1,6 @@
 /* ConsumerGroupDescribe (KIP-848, KIP-1099). */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/wire/messages/consumer_group_describe.h"
 
 static void fill_group(struct coordinator_call *call UNUSED, struct wire_value entry,
                        const struct modern_group *group)

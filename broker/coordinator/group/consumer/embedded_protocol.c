@@ -1,5 +1,8 @@
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
 
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/consumer_protocol_subscription.h"
+
 static int16_t read_version(const struct wire_message *schema, struct wire_in *in)
 {
     int16_t version = wire_get_i16(in);

@@ -5,6 +5,7 @@
  * could give the same partition to another member. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/consumer/migration.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
 
 enum { DISABLED_WARNING_INTERVAL_MS = 60000 };
 

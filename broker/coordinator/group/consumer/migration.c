@@ -7,6 +7,7 @@
 #include "broker/coordinator/group/classic_member.h"
 #include "broker/coordinator/group/classic_records.h"
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
+#include "common/wire/messages/group_metadata_value.h"
 
 struct converted_member {
     const char *id;

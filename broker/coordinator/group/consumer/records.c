@@ -1,5 +1,8 @@
 /* The records whose values are particular to consumer groups. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/wire/messages/consumer_group_current_member_assignment_value.h"
+#include "common/wire/messages/consumer_group_metadata_value.h"
+#include "common/wire/messages/consumer_group_regular_expression_value.h"
 
 const void *consumer_epoch_value(UNUSED const struct modern_group *group, int32_t epoch,
                                  int64_t metadata_hash, struct arena *arena)

@@ -8,6 +8,8 @@
  * Failure modes: an invalid or slow pattern fails the heartbeat before it has changed anything. If
  * the client disconnects, the result is dropped and the next heartbeat takes over. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/wire/messages/consumer_group_heartbeat.h"
+#include "common/wire/messages/consumer_group_regular_expression_value.h"
 
 enum { REFRESH_MIN_MS = 10000 };
 

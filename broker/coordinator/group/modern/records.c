@@ -5,6 +5,10 @@
  * The keys of all protocols have the two layouts of a consumer group's keys, and so does the value
  * of the assignment epoch. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/messages/consumer_group_member_metadata_key.h"
+#include "common/wire/messages/consumer_group_metadata_key.h"
+#include "common/wire/messages/consumer_group_target_assignment_member_value.h"
+#include "common/wire/messages/consumer_group_target_assignment_metadata_value.h"
 
 enum { WARNING_INTERVAL_MS = 10000 };
 

@@ -1,6 +1,9 @@
 /* Applies the records of groups. After compaction any record can be the first of its group or
  * member, so every value creates what it refers to, and a tombstone may find nothing to delete. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/messages/consumer_group_member_metadata_key.h"
+#include "common/wire/messages/consumer_group_metadata_key.h"
+#include "common/wire/messages/consumer_group_target_assignment_metadata_value.h"
 
 bool modern_index_key(struct modern_group *group, struct multiset **index, struct wire_str key,
                       int delta)

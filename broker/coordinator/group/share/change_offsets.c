@@ -2,6 +2,8 @@
  * respond once the share coordinator has committed the change (state_change.c). */
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/delete_share_group_offsets.h"
 
 #define UNKNOWN_PARTITION_MESSAGE "the topic or partition does not exist"
 #define FAILURE_MESSAGE           "the share coordinator did not confirm the change; retry"

@@ -1,5 +1,6 @@
 /* ShareGroupDescribe (KIP-932). */
 #include "broker/coordinator/group/share/share_group.h"
+#include "common/wire/messages/share_group_describe.h"
 
 static void fill_group(struct coordinator_call *call UNUSED, struct wire_value entry,
                        const struct modern_group *group UNUSED)

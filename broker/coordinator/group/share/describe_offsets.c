@@ -9,6 +9,8 @@
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/rpc/batch.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
+#include "common/wire/messages/list_offsets.h"
 
 enum { PARTITIONS_PER_ROUND = 1024, REQUEST_TIMEOUT_MS = 15000, LEADER_RETRY_MS = 2000 };
 

@@ -3,6 +3,8 @@
  * reflects is committed. */
 #include "broker/coordinator/group/share/share_group.h"
 #include "common/base/utf8.h"
+#include "common/wire/messages/share_group_heartbeat.h"
+#include "common/wire/messages/share_group_member_metadata_value.h"
 
 enum { MEMBER_ID_LENGTH_MAX = 36 };
 

@@ -1,6 +1,9 @@
 /* The records whose values are particular to share groups. */
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/metadata/held_topics.h"
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/share_group_current_member_assignment_value.h"
+#include "common/wire/messages/share_group_state_partition_metadata_value.h"
 
 typedef struct share_group_state_partition_metadata_value_topic_partitions_info topic_info;
 

@@ -1,6 +1,12 @@
 /* The share group type. A share group has no committed offsets, and never expires. */
 #include "broker/coordinator/group/share/share_group.h"
 
+#include "common/wire/messages/consumer_group_target_assignment_member_value.h"
+#include "common/wire/messages/share_group_current_member_assignment_value.h"
+#include "common/wire/messages/share_group_member_metadata_value.h"
+#include "common/wire/messages/share_group_metadata_value.h"
+#include "common/wire/messages/share_group_state_partition_metadata_value.h"
+
 typedef struct share_group_member_metadata_value share_metadata;
 
 const char *share_protocol_disabled_reason(const struct groups *service)

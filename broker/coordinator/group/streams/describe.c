@@ -1,6 +1,8 @@
 /* StreamsGroupDescribe (KIP-1071). */
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
+#include "common/wire/messages/streams_group_describe.h"
+#include "common/wire/messages/streams_group_topology_value.h"
 
 typedef struct streams_group_describe_response_group described_group;
 typedef struct streams_group_describe_response_topic_info described_topic;

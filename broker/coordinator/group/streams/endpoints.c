@@ -8,6 +8,7 @@
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
 #include "broker/env/client_job.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
 
 enum { INLINE_LIST_MAX_BYTES = 128 << 10, ENTRY_OVERHEAD_BYTES = 8 };
 

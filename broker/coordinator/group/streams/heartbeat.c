@@ -7,6 +7,9 @@
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
+#include "common/wire/messages/streams_group_member_metadata_value.h"
+#include "common/wire/messages/streams_group_topology_value.h"
 
 typedef struct streams_group_heartbeat_request heartbeat_request;
 

@@ -6,6 +6,10 @@
 #include "broker/coordinator/group/modern/metadata_hash.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
 #include "broker/coordinator/group/streams/tasks.h"
+#include "common/wire/messages/streams_group_current_member_assignment_value.h"
+#include "common/wire/messages/streams_group_metadata_value.h"
+#include "common/wire/messages/streams_group_target_assignment_member_value.h"
+#include "common/wire/messages/streams_group_topology_value.h"
 
 #define STANDBY_SETTING   "num.standby.replicas"
 #define RACK_TAGS_SETTING "rack.aware.assignment.tags"

@@ -8,6 +8,9 @@
 #pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/messages/streams_group_describe.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
+#include "common/wire/messages/streams_group_member_metadata_value.h"
 
 typedef struct streams_group_member_metadata_value streams_metadata;
 

@@ -2,6 +2,7 @@
  * has restored the most of a task's state, and StreamsGroupDescribe shows the offsets. */
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
 
 DEFINE_ORDER(compare_tasks, struct task_offset,
              memcmp(&a->task.topic_id, &b->task.topic_id, sizeof(struct uuid)),

@@ -7,7 +7,7 @@
  * Source: Kafka's StreamsTopology and InternalTopicManager. */
 #pragma once
 
-#include "common/wire/messages.h"
+#include "common/wire/messages/streams_group_topology_value.h"
 
 typedef struct streams_group_topology_value_subtopology subtopology_spec;
 typedef struct streams_group_topology_value_topic_info internal_topic_spec;

@@ -4,6 +4,8 @@
  * The description is kept only in memory. Unlike Kafka, a new coordinator asks for it again. */
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/coordinator/group/streams/topology.h"
+#include "common/wire/messages/streams_group_describe.h"
+#include "common/wire/messages/streams_group_topology_description_update.h"
 
 typedef struct streams_group_topology_description_update_request update_request;
 typedef struct streams_group_topology_description_update_response update_response;
