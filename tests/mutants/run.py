@@ -170,7 +170,8 @@ class Build:
         mutated = work / os.path.relpath(self.absolute(source), self.root)
         if mutated.exists():
             words[words.index('-c') + 1] = mutated
-        self.run(*words, '-w', '-iquote', work)
+        # A mutant may leave a variable unused, but a call without a declaration could crash and count as a catch.
+        self.run(*words, '-Wno-error', '-Werror=implicit-function-declaration', '-iquote', work)
         return output
 
 
