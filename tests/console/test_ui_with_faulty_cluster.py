@@ -1,5 +1,6 @@
 """Runs the console against a mock cluster with injected faults. It must report each error and stay responsive."""
 import csv
+import fcntl
 import json
 import os
 import shlex
@@ -13,7 +14,7 @@ import unittest
 
 import pytest
 
-from tests.support.cluster import view_command
+from tests.support.cluster import read, view_command, wait_for
 from tests.support.programs import BARNABAS, CONSOLE_DRIVER, MOCK_CLUSTER
 from tests.support.tmux_driver import Terminal
 
@@ -463,13 +464,19 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_plan_is_printed_before_execution(self):
         """A command must print its preview before it sends any change, even when stdout is a buffered pipe."""
-        slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 2000}]
-        with Mock(faults=slow) as mock, tempfile.TemporaryDirectory() as folder:
-            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
+        reader, writer = os.pipe()
+        filler_bytes = os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+        with Mock() as mock, tempfile.TemporaryDirectory() as folder, open(reader) as output:
+            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '60', 'broker', 'evacuate', '1'], stdout=writer,
                                        env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
-            self.assertEqual(command.stdout.readline(), 'Evacuate the leaders of broker 1\n')
+            os.close(writer)
+            # The full pipe stops the console at its first output, however late this process looks.
+            wait_for('the first output', lambda: 'pipe_w' in read('/proc/%d/wchan' % command.pid))
             self.assertEqual(mock.counts().get('AlterPartitionReassignments', 0), 0)
-            message, _ = command.communicate(timeout=120)
+            output.read(filler_bytes)
+            self.assertEqual(output.readline(), 'Evacuate the leaders of broker 1\n')
+            message = output.read()
+            command.wait(120)
             # The preview was read above and must not be printed again.
             self.assertNotIn('Evacuate the leaders', message)
             self.assertEqual(command.returncode, 0, message)
