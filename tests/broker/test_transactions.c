@@ -163,6 +163,25 @@ static void test_original_protocol(void **state)
     txn_fixture_free(f);
 }
 
+/* Apache Kafka 4.4.0 acknowledges all of these batches; see broker/docs/compatibility.md. */
+static void test_sequence_of_an_aborted_transaction(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    for (int sequence = 0; sequence < 2; sequence++) {
+        assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assert_int_equal(produce(f, 10, 0, sequence), KAFKA_NONE);
+        }
+        assert_int_equal(end_txn(f, 4, 0, sequence == 0 ? ABORT : COMMIT), KAFKA_NONE);
+    }
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 10, 0, 0), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(produce(f, 10, 0, 1), KAFKA_NONE);
+    assert_int_equal(list_committed(f, LATEST), 4);
+    txn_fixture_free(f);
+}
+
 static void test_read_committed(void **state)
 {
     (void)state;
@@ -364,6 +383,7 @@ int main(void)
         cmocka_unit_test(test_init_producer_id),
         cmocka_unit_test(test_sequences),
         cmocka_unit_test(test_original_protocol),
+        cmocka_unit_test(test_sequence_of_an_aborted_transaction),
         cmocka_unit_test(test_read_committed),
         cmocka_unit_test(test_delete_records_in_open_transaction),
         cmocka_unit_test(test_offsets),

@@ -254,6 +254,11 @@ void producers_free(struct producers *p);
  * retained batches. */
 enum kafka_error producers_check(const struct producers *p, const struct producer_append *append,
                                  const struct producer_batch **duplicate);
+/* Returns true if the producer has aborted a transaction since `batch`, a duplicate that
+ * producers_check() has returned, or if that cannot be ruled out. `local_start` is the local log
+ * start offset, below which aborted transactions are not kept. */
+bool producers_may_have_aborted(const struct producers *p, int64_t id,
+                                const struct producer_batch *batch, int64_t local_start);
 /* Updates the producer state with a batch, without checking its sequence. Applying the same batch
  * again has no effect. The result is valid until the next change. */
 struct producer *producers_update(struct producers *p, const struct producer_append *append);

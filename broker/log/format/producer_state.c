@@ -11,6 +11,8 @@
 
 /* A truncation that affects more pages leaves the work to the job that rebuilds the state. */
 enum { TRUNCATE_PAGES_MAX = 256 };
+/* The most aborted transactions that the check of one duplicate visits. */
+enum { ABORT_SEARCH_MAX = 4096 };
 
 /* Returns the number of open transactions that begin before `offset`. */
 static size_t count_open_before(const struct producers *p, int64_t offset)
@@ -129,6 +131,24 @@ enum kafka_error producers_check(const struct producers *p, const struct produce
     int32_t expected =
         known->count == 0 ? 0 : sequence_add(known->batches[known->count - 1].last_sequence, 1);
     return append->first_sequence == expected ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+}
+
+bool producers_may_have_aborted(const struct producers *p, int64_t id,
+                                const struct producer_batch *batch, int64_t local_start)
+{
+    const struct producer *producer = producer_table_find(&p->table, id);
+    ASSERT(producer != NULL);
+    bool is_in_open_txn =
+        producer->txn_first_offset >= 0 && producer->txn_first_offset <= batch->first_offset;
+    if (is_in_open_txn || producer->marker_offset < batch->first_offset) {
+        return false;
+    }
+    /* The batch's transaction has ended, so no producer waits for the response to a true retry.
+     * In doubt, a rejection therefore does no harm. */
+    size_t first = txns_count_below(&p->aborted, batch->first_offset);
+    size_t count = p->aborted.count - first;
+    return batch->first_offset < local_start || p->damage.found || count > ABORT_SEARCH_MAX ||
+           FIND_INDEX(i, count, p->aborted.items[first + (size_t)i].producer_id == id) >= 0;
 }
 
 static int64_t first_open(const struct producers *p, int64_t limit)

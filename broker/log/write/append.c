@@ -43,6 +43,14 @@ static struct rejection check_producer(const struct log *log, const struct batch
     struct producer_append append = producer_append_of(batch, NULL);
     append.from_coordinator = origin.is_coordinator;
     enum kafka_error error = producers_check(log->producers, &append, duplicate);
+    /* If librdkafka 2.12 aborts while a stored batch awaits its retry, the next transaction reuses
+     * that batch's sequence numbers. An acknowledgement would let it commit without its records. */
+    if (*duplicate != NULL &&
+        producers_may_have_aborted(log->producers, append.id, *duplicate, log_local_start(log))) {
+        return (struct rejection){KAFKA_INVALID_TXN_STATE,
+                                  "the batch repeats sequence numbers of an earlier transaction, "
+                                  "which may have been aborted; abort this transaction and retry"};
+    }
     bool is_next =
         error == KAFKA_NONE && *duplicate == NULL && !append.control && !origin.is_coordinator;
     if ((is_next || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) &&

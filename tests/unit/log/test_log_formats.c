@@ -268,6 +268,65 @@ static void test_producer_rules(void **state)
     producers_free(&p);
 }
 
+static void write_txn(struct producers *p, int64_t id, int32_t sequence, int64_t offset,
+                      bool aborts)
+{
+    struct producer_append data = batch_of(id, 0, sequence, 1, offset);
+    struct producer_append marker = batch_of(id, 0, -1, 1, offset + 1);
+    data.transactional = true;
+    marker.control = true;
+    marker.aborts = aborts;
+    update(p, data);
+    update(p, marker);
+}
+
+static bool may_have_aborted(const struct producers *p, int32_t sequence, int64_t local_start)
+{
+    const struct producer_batch *duplicate = NULL;
+    struct producer_append append = batch_of(1, 0, sequence, 1, 0);
+    assert_int_equal(producers_check(p, &append, &duplicate), KAFKA_NONE);
+    assert_non_null(duplicate);
+    return producers_may_have_aborted(p, 1, duplicate, local_start);
+}
+
+static void test_duplicate_from_before_an_abort(void **state)
+{
+    (void)state;
+    struct producers p = {0};
+    write_txn(&p, 1, 0, 0, false);
+    write_txn(&p, 1, 1, 2, true);
+    write_txn(&p, 1, 2, 4, false);
+    write_txn(&p, 2, 0, 6, true);
+    struct producer_append open = batch_of(1, 0, 3, 1, 8);
+    open.transactional = true;
+    update(&p, open);
+
+    LOCAL_BYTES(snapshot);
+    struct producers loaded = {0};
+    producers_snapshot(&p, &snapshot);
+    assert_int_equal(producers_restore(&loaded, snapshot.data, snapshot.size, NULL), ERR_NONE);
+    FOR_EACH_ITEM(txn, p.aborted) {
+        txns_add(&loaded.aborted, txn);
+    }
+    for (int32_t sequence = 0; sequence < 4; sequence++) {
+        assert_int_equal(may_have_aborted(&p, sequence, 0), sequence < 2);
+        assert_int_equal(may_have_aborted(&loaded, sequence, 0), sequence < 2);
+    }
+
+    /* Retention removes the entries of aborted transactions, but not the producer's batches. */
+    txns_keep(&loaded.aborted, 9, INT64_MAX);
+    assert_true(may_have_aborted(&loaded, 1, 9));
+    assert_false(may_have_aborted(&loaded, 3, 9));
+    /* The search is bounded, and a retry in the open transaction needs none. */
+    for (int32_t i = 1; i <= 5000; i++) {
+        write_txn(&p, 2, i, 7 + 2 * i, true);
+    }
+    assert_true(may_have_aborted(&p, 2, 0));
+    assert_false(may_have_aborted(&p, 3, 0));
+    producers_free(&loaded);
+    producers_free(&p);
+}
+
 /* A transaction marker sets the producer epoch but has no sequence number. After an epoch bump, the
  * sequence restarts at 0 (ProducerAppendInfo.checkSequence, ProducerStateEntry.update). */
 static void test_producer_marker(void **state)
@@ -507,6 +566,7 @@ int main(void)
         cmocka_unit_test(test_checkpoint),
         cmocka_unit_test(test_meta),
         cmocka_unit_test(test_producer_rules),
+        cmocka_unit_test(test_duplicate_from_before_an_abort),
         cmocka_unit_test(test_producer_marker),
         cmocka_unit_test(test_transactions),
         cmocka_unit_test(test_producer_truncate),
