@@ -115,8 +115,11 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     os_set_free_buffer_limit(os, (size_t)memory_plan_value(settings, PLANNED_FREE_BUFFERS));
     audit_set_output(
         log_output_for_audit((size_t)memory_plan_value(settings, PLANNED_AUDIT_BACKLOG)));
-    if (!options->format && !monitoring_start(os, settings, &program.broker, &monitoring, &text)) {
-        return report_error(BROKER_EXIT_REFUSED, text.text);
+    enum err error = options->format
+                         ? ERR_NONE
+                         : monitoring_start(os, settings, &program.broker, &monitoring, &text);
+    if (error != ERR_NONE) {
+        return report_error(broker_exit_for(error), text.text);
     }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);

@@ -125,8 +125,8 @@ static const char *describe_authentication(const struct monitoring *monitoring)
     return monitoring->needs_certificate ? "a client certificate" : "no authentication";
 }
 
-bool monitoring_start(struct os *os, const struct broker_settings *settings, struct broker **broker,
-                      struct monitoring **out, struct err_text *text)
+enum err monitoring_start(struct os *os, const struct broker_settings *settings,
+                          struct broker **broker, struct monitoring **out, struct err_text *text)
 {
     const char *address = settings_string(settings->values, "metrics.listener");
     enum security_protocol protocol = metrics_config_protocol(settings);
@@ -142,7 +142,7 @@ bool monitoring_start(struct os *os, const struct broker_settings *settings, str
         .scrape = scrape};
     *out = NULL;
     if (!host_port_parse(address, host, &config.port)) {
-        return true; /* The setting has been validated, so it is empty. */
+        return ERR_NONE; /* The setting has been validated, so it is empty. */
     }
     struct monitoring *monitoring = config.ctx = mem_zalloc(sizeof *monitoring);
     monitoring->env = os_env(os);
@@ -150,21 +150,21 @@ bool monitoring_start(struct os *os, const struct broker_settings *settings, str
     monitoring->broker = broker;
     refresh(monitoring);
     struct err_text cause = {""};
-    monitoring->endpoint = metrics_endpoint_open(os, &config, &cause);
-    if (monitoring->endpoint == NULL) {
+    enum err error = metrics_endpoint_open(os, &config, &monitoring->endpoint, &cause);
+    if (error != ERR_NONE) {
         err_set(text,
                 "cannot serve metrics on %s: %s; set metrics.listener to a free port and an "
                 "address of this host",
                 address, cause.text);
         monitoring_stop(monitoring);
-        return false;
+        return error;
     }
     env_info(monitoring->env,
              "metrics: serving /metrics, /healthz and /readyz on %s over %s; /metrics needs %s",
              address, config.tls_listener != NULL ? "HTTPS" : "HTTP",
              describe_authentication(monitoring));
     *out = monitoring;
-    return true;
+    return ERR_NONE;
 }
 
 void monitoring_stop(struct monitoring *monitoring)

@@ -10,8 +10,8 @@ struct os;
 struct monitoring;
 
 /* Stores the result in *out, or NULL if no endpoint is configured. *broker is read only once the
- * event loop runs. On failure, returns false and sets `text`. */
-bool monitoring_start(struct os *os, const struct broker_settings *settings, struct broker **broker,
-                      struct monitoring **out, struct err_text *text);
+ * event loop runs. Returns the errors of metrics_endpoint_open(), and sets `text`. */
+enum err monitoring_start(struct os *os, const struct broker_settings *settings,
+                          struct broker **broker, struct monitoring **out, struct err_text *text);
 /* Call this after broker_free(). Accepts NULL. */
 void monitoring_stop(struct monitoring *monitoring);

@@ -33,10 +33,11 @@ static const char *listen_error_hint(enum err error)
 {
     return error == ERR_IN_USE
                ? ": stop the process that uses the port, or set another port in listeners"
-           : error == ERR_UNREACHABLE ? ": this machine has no such address; omit the host "
-                                        "(PLAINTEXT://:9092) to listen on all interfaces"
-           : error == ERR_ACCESS      ? ": use a port above 1023 in listeners"
-                                      : "";
+           : error == ERR_UNREACHABLE
+               ? ": this machine has no such address, or not yet; omit the host "
+                 "(PLAINTEXT://:9092) to listen on all interfaces"
+           : error == ERR_ACCESS ? ": use a port above 1023 in listeners"
+                                 : "";
 }
 
 /* Host names other than localhost are not resolved, and count as reachable from the network. */

@@ -69,14 +69,11 @@ static void on_tick(struct env_timer *timer)
     }
 }
 
-struct metrics_endpoint *metrics_endpoint_open(struct os *os,
-                                               const struct metrics_endpoint_config *config,
-                                               struct err_text *text)
+enum err metrics_endpoint_open(struct os *os, const struct metrics_endpoint_config *config,
+                               struct metrics_endpoint **out, struct err_text *text)
 {
-    struct metrics_http *http = metrics_http_start(&os->env, config, text);
-    if (http == NULL) {
-        return NULL;
-    }
+    struct metrics_http *http = NULL;
+    RETURN_IF_ERROR(metrics_http_start(&os->env, config, &http, text));
     struct metrics_endpoint *endpoint =
         MEM_NEW(struct metrics_endpoint, .os = os, .config = *config, .http = http);
     endpoint->started_wall_ms = env_wall_ms(&os->env);
@@ -85,7 +82,8 @@ struct metrics_endpoint *metrics_endpoint_open(struct os *os,
     endpoint->tick_due_ms = env_stopwatch_us(&os->env) / 1000;
     env_post_init(&endpoint->scraped, on_scraped);
     env_timer_set(&os->env, &endpoint->tick, endpoint->tick_due_ms);
-    return endpoint;
+    *out = endpoint;
+    return ERR_NONE;
 }
 
 void metrics_endpoint_close(struct metrics_endpoint *endpoint)

@@ -39,9 +39,11 @@ struct metrics_endpoint_config {
     void *ctx;
 };
 
-/* Binds the address and starts serving. On failure, returns NULL and sets `text`. */
-struct metrics_endpoint *metrics_endpoint_open(struct os *os,
-                                               const struct metrics_endpoint_config *config,
-                                               struct err_text *text);
+struct metrics_endpoint;
+
+/* Binds the address, starts serving and sets *out. Errors, with `text`: those of
+ * net_listen_socket(), and ERR_BUSY for a lack of file descriptors, threads or memory. */
+enum err metrics_endpoint_open(struct os *os, const struct metrics_endpoint_config *config,
+                               struct metrics_endpoint **out, struct err_text *text);
 /* Accepts NULL. Any scrape must have posted its `done` callback. */
 void metrics_endpoint_close(struct metrics_endpoint *endpoint);

@@ -377,14 +377,11 @@ static void free_http(struct metrics_http *http)
     mem_free(http);
 }
 
-struct metrics_http *metrics_http_start(struct env *env,
-                                        const struct metrics_endpoint_config *config,
-                                        struct err_text *text)
+enum err metrics_http_start(struct env *env, const struct metrics_endpoint_config *config,
+                            struct metrics_http **out, struct err_text *text)
 {
     int fd = -1;
-    if (net_listen_socket(config->host, config->port, &fd, text) != ERR_NONE) {
-        return NULL;
-    }
+    RETURN_IF_ERROR(net_listen_socket(config->host, config->port, &fd, text));
     struct metrics_http *http = MEM_NEW(struct metrics_http, .env = env, .config = *config);
     pthread_mutex_init(&http->lock, NULL);
     list_init(&http->clients);
@@ -407,9 +404,10 @@ struct metrics_http *metrics_http_start(struct env *env,
         pthread_create(&http->thread, NULL, serve, http) != 0) {
         err_set(text, "the HTTP server has too few file descriptors, threads or memory");
         free_http(http);
-        return NULL;
+        return ERR_BUSY;
     }
-    return http;
+    *out = http;
+    return ERR_NONE;
 }
 
 void metrics_http_stop(struct metrics_http *http)

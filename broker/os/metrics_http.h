@@ -4,12 +4,12 @@
 #include "broker/os/metrics_endpoint.h"
 
 struct env;
+struct metrics_http;
 struct os_tls_context;
 
-/* On failure, returns NULL and sets `text`. */
-struct metrics_http *metrics_http_start(struct env *env,
-                                        const struct metrics_endpoint_config *config,
-                                        struct err_text *text);
+/* Sets *out, or else `text` on failure. */
+enum err metrics_http_start(struct env *env, const struct metrics_endpoint_config *config,
+                            struct metrics_http **out, struct err_text *text);
 void metrics_http_stop(struct metrics_http *http);
 /* Lets an HTTPS server accept connections. */
 void metrics_http_set_tls(struct metrics_http *http, struct os_tls_context *context);

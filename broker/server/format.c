@@ -265,8 +265,8 @@ static void on_files_written(struct env_job *job)
     if (format->after != NULL) {
         format->after(broker);
     } else if (format->error != ERR_NONE) {
-        server_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters and users: %s",
-                    format->text.text);
+        server_fail(broker, broker_exit_for(format->error),
+                    "cannot write the initial voters and users: %s", format->text.text);
     } else if (broker->phase == BROKER_STARTING) {
         format->then(broker);
     }

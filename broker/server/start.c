@@ -77,7 +77,8 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        server_fail(broker, BROKER_EXIT_REFUSED, "cannot format a log directory: %s", text->text);
+        server_fail(broker, broker_exit_for(error), "cannot format a log directory: %s",
+                    text->text);
     }
     if (finish_dir_step(broker)) {
         dirs_formatted(broker);
@@ -131,7 +132,7 @@ static bool tolerate_offline_dir(struct broker *broker, int i)
     const struct log_dir_open_result *found = &broker->found[i];
     bool needed = broker->format_only || broker->dirs[i] == server_metadata_dir(broker);
     if (needed || found->error == ERR_IN_USE) {
-        server_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
+        server_fail(broker, broker_exit_for(found->error), "%s", found->text.text);
         return false;
     }
     env_error(broker->env,
@@ -308,7 +309,7 @@ static bool listen_all(struct broker *broker)
     struct err_text text;
     enum err error = socket_server_listen(&broker->sockets, &text);
     if (error != ERR_NONE) {
-        server_fail(broker, BROKER_EXIT_REFUSED, "%s", text.text);
+        server_fail(broker, broker_exit_for(error), "%s", text.text);
     }
     return error == ERR_NONE;
 }

@@ -5,7 +5,7 @@
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
  * record type is known and the final feature levels are supported -> the start continues.
  *
- * Failure modes: unsupported or inaccessible metadata stops the node with exit code 3. The local
+ * Failure modes: unsupported or inaccessible metadata stops the node. The local
  * log may be stale, so unsupported feature levels are accepted if another controller reports newer,
  * supported ones. metadata_publisher.c checks again once the node has caught up. Only the records
  * before any damage are checked here. The quorum repairs the damage, or reports that it cannot. */
@@ -97,7 +97,7 @@ static bool evaluate(struct node_preflight *check)
     struct err_text source;
     err_set(&source, "the metadata in %s", check->dir);
     if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
-        server_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text,
+        server_fail(broker, broker_exit_for(check->error), "cannot read %s: %s", source.text,
                     check->text.text);
         return false;
     }

@@ -169,10 +169,10 @@ class Lifecycle(unittest.TestCase):
         self.broker.stop()
         self.assertEqual(self.broker.start().out().splitlines()[1], first)
 
-    def startup_error(self, *settings, args=()):
+    def startup_error(self, *settings, args=(), status=3):
         done = run('--data-dir', self.broker.data, '--set', 'listeners=PLAINTEXT://127.0.0.1:0',
                    *[w for s in settings for w in ('--set', s)], *args)
-        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertEqual(done.returncode, status, done.stderr)
         errors = [line for line in done.stderr.splitlines() if line.startswith('barnabasd: ')]
         self.assertEqual(len(errors), 1, done.stderr)
         return errors[0]
@@ -200,9 +200,20 @@ class Lifecycle(unittest.TestCase):
         self.assertIn(' ERROR stopping: ', self.broker.log())
         holder.close()
 
-    def test_address_of_another_machine(self):
+    def test_address_that_is_not_assigned(self):
+        """DHCP or a VPN may assign it later, so systemd must retry. Apache Kafka 4.4.0 also exits with 1."""
         self.assertIn('192.0.2.1:9092: Cannot assign requested address: this machine has no such address',
-                      self.startup_error('listeners=PLAINTEXT://192.0.2.1:9092'))
+                      self.startup_error('listeners=PLAINTEXT://192.0.2.1:9092', status=1))
+        self.assertIn('cannot serve metrics on 192.0.2.1:9404', self.startup_error('metrics.listener=192.0.2.1:9404', status=1))
+
+    @pytest.mark.root
+    def test_disk_that_is_full_at_the_first_start(self):
+        node = Broker(disk_bytes=64 << 20)
+        node.disk.fill()
+        self.assertEqual(node.start(wait=False).process.wait(60), 1, node.log())
+        self.assertIn('No space left on device', node.log())
+        node.disk.free()
+        self.assertEqual(node.start().stop(), 0)
 
     def test_unwritable_directory(self):
         path = os.path.join(self.broker.root, 'file')

@@ -180,7 +180,7 @@ static void test_stuck_event_loop(void **state)
     struct metrics_endpoint_config config = {
         .host = "127.0.0.1", .port = 11000, .stall_limit_ms = 200, .admit = admit_all};
     struct metrics_endpoint *endpoint;
-    while ((endpoint = metrics_endpoint_open(os, &config, &text)) == NULL) {
+    while (metrics_endpoint_open(os, &config, &endpoint, &text) != ERR_NONE) {
         assert_true(++config.port < 12000);
     }
     assert_reports_stall(config.port, "/metrics");
