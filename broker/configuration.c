@@ -52,6 +52,7 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
     };
     struct broker_settings *settings = broker_settings_new();
     settings->host_name = os_host_name;
+    settings->config_file = options->config;
     settings->usable_memory_bytes = options->recover_quorum ? 0 : os_env(os)->usable_memory_bytes;
     static char working_dir[PATH_MAX];
     settings->working_dir = getcwd(working_dir, sizeof working_dir);

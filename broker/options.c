@@ -135,7 +135,7 @@ static const struct command_row {
     {"", "barnabasd [--config FILE] [OPTION]...",
      "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
     {"format", "barnabasd format [--config FILE] [OPTION]...",
-     "format empty log directories and exit (a normal start also formats them)", format_options,
+     "format empty log directories and exit (a first start also formats them)", format_options,
      "0123", offsetof(struct options, format), NULL},
     {"recover-quorum", "barnabasd recover-quorum [--config FILE] [OPTION]...",
      "after the permanent loss of most controllers, show a plan that makes this stopped controller "

@@ -28,6 +28,7 @@ struct broker_settings {
     /* Returns the name to advertise in place of an empty host. If NULL, that is "localhost". */
     const char *(*host_name)(void);
     const char *working_dir; /* Resolves relative log directories. If NULL, they stay relative. */
+    const char *config_file; /* The argument of --config, for messages, or NULL. */
     int64_t usable_memory_bytes; /* The limit for the memory plan, or 0 for none. */
     /* This field and the following ones are valid only after broker_settings_check() has
      * succeeded. */

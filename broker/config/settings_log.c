@@ -89,6 +89,13 @@ const struct setting_def table_log[] = {
            "the disk responds. 0 disables the detection."),
     TEXT("log.dirs", LIST, NULL, IMPLEMENTED, 0,
          "A comma-separated list of the directories in which the broker stores partition logs."),
+    TEXT("log.dirs.auto.format.enable", BOOL, "true", IMPLEMENTED, OURS | UNLISTED,
+         "Controls whether a starting node formats its empty log directories. If this is false, "
+         "only `barnabasd format` does, and an empty directory counts as a missing disk."),
+    TEXT(
+        "log.dirs.state.file", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
+        "A file, on none of the data disks, in which the node lists its formatted log directories. "
+        "A listed directory that is empty counts as a missing disk. The systemd units set this."),
     NUMBER("log.flush.interval.messages", LONG, "1", 1, INT64_MAX, "", IMPLEMENTED, CLUSTER,
            "The number of records that may be appended to a partition before its log is flushed to "
            "disk with fsync. With a value of 1, every write is flushed before it is acknowledged. "

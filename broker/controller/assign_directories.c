@@ -35,7 +35,7 @@ struct assignment {
 DEFINE_REJECT_CODE(assign_replicas_to_dirs)
 
 /* Returns true if assigning a new log directory to this replica could make it the leader with an
- * empty log. This happens when a replicated partition has no leader, and the broker is electable
+ * empty log. This happens when a partition has no leader, and the broker is electable
  * but has lost the directory that held the data.
  *
  * Returns false if the broker itself had reported the replica as LOST (unreadable), because its
@@ -48,8 +48,8 @@ static bool would_lead_with_empty_log(const struct assignment *assignment,
     int32_t id = assignment->broker->id;
     bool is_candidate = ids_contain(partition->isr, id) || ids_contain(partition->elr, id) ||
                         ids_contain(partition->last_known_elr, id);
-    return partition->leader == NO_BROKER && partition->replicas.count > 1 && is_candidate &&
-           !uuid_equal(directory, &lost_id) && !held_directory_is_unconfirmed(directory) &&
+    return partition->leader == NO_BROKER && is_candidate && !uuid_equal(directory, &lost_id) &&
+           !held_directory_is_unconfirmed(directory) &&
            !image_has_directory(assignment->broker, directory);
 }
 

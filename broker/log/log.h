@@ -44,13 +44,17 @@ struct log_dir_open_result {
     int64_t intact_broker_epoch;
 };
 
+typedef void log_dir_opened_fn(void *ctx, struct log_dir *dir,
+                               const struct log_dir_open_result *found);
+
 /* Creates the directory and its parents if necessary, locks it, reads meta.properties and the
  * checkpoints, and lists the partitions. Calls `opened` once. After an error the directory is
  * offline and can only be queried, closed or freed. The caller frees it with log_dir_free. */
-struct log_dir *log_dir_open(struct env *env, const char *path,
-                             void (*opened)(void *ctx, struct log_dir *dir,
-                                            const struct log_dir_open_result *found),
+struct log_dir *log_dir_open(struct env *env, const char *path, log_dir_opened_fn *opened,
                              void *ctx);
+/* Like log_dir_open, but without meta.properties it writes nothing and fails with ERR_NOT_FOUND. */
+struct log_dir *log_dir_open_formatted(struct env *env, const char *path, log_dir_opened_fn *opened,
+                                       void *ctx);
 /* The log cleaner's config. Each directory compacts one log at a time, the dirtiest first, and only
  * below the high watermark (log_set_high_watermark). */
 struct log_cleaner_config {

@@ -212,7 +212,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
                   "restart, or reassign the partition to other brokers";
         return NULL;
     }
-    if (lost && relied && (partition->replicas.count > 1 || undeleted)) {
+    if (lost && relied) {
         *reason = "the partition's directory is missing and no other replica is known to have all "
                   "its records; restore the files and restart, or accept data loss with an unclean "
                   "leader election";

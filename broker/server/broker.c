@@ -12,6 +12,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/authorizer.h"
+#include "broker/server/formatted_dirs.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
@@ -147,6 +148,7 @@ void broker_free(struct broker *broker)
     image_free(broker->sockets.startup_credentials);
     startup_check_free(broker);
     format_free(broker);
+    formatted_dirs_free(broker);
     memory_budget_close(broker->env);
     mem_free(broker);
 }

@@ -129,14 +129,15 @@ struct broker {
     struct log_dir_open_result found[NODE_DIRS_MAX + 1];
     int dir_count;     /* The directories that may hold partitions. */
     int all_dir_count; /* Also counts a separate metadata directory. */
-    int dirs_waiting;  /* The number of directories being opened, formatted or closed. */
-    bool stop_waits;   /* Shutdown is waiting for directories that are being opened or formatted. */
+    int dirs_waiting;  /* The jobs that open, format, list or close directories. */
+    bool stop_waits;   /* Shutdown is waiting for such jobs of the startup. */
     bool is_restart;   /* The metadata log already had records at startup. */
     bool format_only;
     struct broker_format_options format_options;
     struct image_feature_range supported[NODE_FEATURES_MAX]; /* Feature ranges for ApiVersions. */
     struct node_format *format; /* Set only if `barnabasd format` was given voters or users. */
-    struct image *bootstrap;    /* The records that were chosen at formatting, or NULL. */
+    struct formatted_dirs *formatted_dirs; /* Set only if log.dirs.state.file is. */
+    struct image *bootstrap; /* The records that were chosen at formatting, or NULL. */
 
     struct socket_server sockets;
     struct env_timer no_leader_warning; /* Armed while the metadata quorum has no leader. */
@@ -217,6 +218,14 @@ void server_begin_serving(struct broker *broker);
 static inline struct log_dir *server_metadata_dir(const struct broker *broker)
 {
     return broker->dirs[broker->settings->metadata_dir_index];
+}
+
+/* Returns the configured path of dirs[i], which need not be open yet. */
+static inline const char *server_dir_path(const struct broker *broker, int i)
+{
+    const struct broker_settings *settings = broker->settings;
+    return (size_t)i < settings->log_dirs.count ? settings->log_dirs.items[i]
+                                                : settings->metadata_dir;
 }
 
 /* Validates the format options and determines the initial voters. On error, stops the node and

@@ -14,6 +14,7 @@
 #include "broker/security/authorizer.h"
 #include "broker/security/sasl_server.h"
 #include "broker/server/cluster_id.h"
+#include "broker/server/formatted_dirs.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
@@ -60,7 +61,7 @@ static bool load_cluster_id(struct broker *broker)
 
 static void dirs_formatted(struct broker *broker);
 
-/* Counts one directory as opened or formatted. Returns true if it was the last one and startup
+/* Counts one of the jobs in dirs_waiting as done. Returns true if it was the last one and startup
  * should continue. */
 static bool finish_dir_step(struct broker *broker)
 {
@@ -125,20 +126,33 @@ static bool may_format(struct broker *broker)
     return true;
 }
 
-/* As in Kafka, an unreadable directory stays offline and startup continues. Startup fails if the
- * directory holds the metadata log or is locked by another process. */
+/* As in Kafka, an unreadable directory stays offline and startup continues, and here so does one
+ * whose disk is missing. Startup fails if the directory holds the metadata log, is locked by
+ * another process, or is the last one for partitions. */
 static bool tolerate_offline_dir(struct broker *broker, int i)
 {
     const struct log_dir_open_result *found = &broker->found[i];
-    bool needed = broker->format_only || broker->dirs[i] == server_metadata_dir(broker);
-    if (needed || found->error == ERR_IN_USE) {
-        server_fail(broker, broker_exit_for(found->error), "%s", found->text.text);
+    const char *path = server_dir_path(broker, i);
+    bool is_missing = found->error == ERR_NOT_FOUND && !formatted_dirs_allow_format(broker, path);
+    LOCAL_BYTES(cause);
+    if (is_missing) {
+        formatted_dirs_describe_missing(broker, path, &cause);
+    } else {
+        bytes_printf(&cause, "%s", found->text.text);
+    }
+    bool has_no_data_dir =
+        (broker->settings->roles & BROKER_ROLE_BROKER) &&
+        ARRAY_ALL(other, broker->found, broker->dir_count, other->error != ERR_NONE);
+    if (broker->format_only || i == broker->settings->metadata_dir_index || has_no_data_dir ||
+        found->error == ERR_IN_USE) {
+        server_fail(broker, is_missing ? BROKER_EXIT_FAILED : broker_exit_for(found->error), "%s",
+                    (const char *)cause.data);
         return false;
     }
     env_error(broker->env,
               "log directory %s is offline; starting without its replicas. Repair it and "
               "restart, or remove it from log.dirs (%s)",
-              log_dir_path(broker->dirs[i]), found->text.text);
+              log_dir_path(broker->dirs[i]), (const char *)cause.data);
     return true;
 }
 
@@ -257,16 +271,17 @@ static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_o
 
 static void open_dirs(struct broker *broker)
 {
-    struct setting_list paths = broker->settings->log_dirs;
-    broker->dir_count = (int)paths.count;
+    broker->dir_count = (int)broker->settings->log_dirs.count;
     broker->all_dir_count =
         broker->dir_count + (broker->settings->metadata_dir_index == broker->dir_count);
     broker->dirs_waiting = broker->all_dir_count;
     broker->batch_cache = batch_cache_new(
         broker->env, (int32_t)memory_plan_value(broker->settings, PLANNED_BATCH_CACHE));
     for (int i = 0; i < broker->all_dir_count; i++) {
-        const char *path = i < broker->dir_count ? paths.items[i] : broker->settings->metadata_dir;
-        broker->dirs[i] = log_dir_open(broker->env, path, on_dir_opened, broker);
+        const char *path = server_dir_path(broker, i);
+        broker->dirs[i] = formatted_dirs_allow_format(broker, path)
+                              ? log_dir_open(broker->env, path, on_dir_opened, broker)
+                              : log_dir_open_formatted(broker->env, path, on_dir_opened, broker);
         log_dir_set_batch_cache(broker->dirs[i], broker->batch_cache);
         if (env_segment_files_max(broker->env) > 0) {
             log_dir_limit_open_files(broker->dirs[i],
@@ -277,6 +292,19 @@ static void open_dirs(struct broker *broker)
         log_dir_configure_journal(broker->dirs[i],
                                   settings_int(broker->settings->values, "log.journal.bytes"));
     }
+}
+
+static void on_state_file_loaded(struct broker *broker)
+{
+    if (finish_dir_step(broker)) {
+        open_dirs(broker);
+    }
+}
+
+static void load_state_file(struct broker *broker)
+{
+    broker->dirs_waiting = 1;
+    formatted_dirs_load(broker, on_state_file_loaded);
 }
 
 void start_open_dirs(struct broker *broker)
@@ -300,7 +328,7 @@ void start_open_dirs(struct broker *broker)
     } else {
         env_info(broker->env, "starting barnabasd %s as node %d", version_string(),
                  broker->node_id);
-        startup_check_begin(broker, broker->settings->metadata_dir, open_dirs);
+        startup_check_begin(broker, broker->settings->metadata_dir, load_state_file);
     }
 }
 
@@ -314,6 +342,13 @@ static bool listen_all(struct broker *broker)
     return error == ERR_NONE;
 }
 
+static void on_state_file_stored(struct broker *broker)
+{
+    if (finish_dir_step(broker) && (broker->sockets.listener_count > 0 || listen_all(broker))) {
+        open_quorum(broker);
+    }
+}
+
 static void dirs_formatted(struct broker *broker)
 {
     for (int i = 0; i < broker->all_dir_count; i++) {
@@ -323,9 +358,8 @@ static void dirs_formatted(struct broker *broker)
         server_request_stop(broker);
         return;
     }
-    if (broker->sockets.listener_count > 0 || listen_all(broker)) {
-        open_quorum(broker);
-    }
+    broker->dirs_waiting = 1;
+    formatted_dirs_store(broker, on_state_file_stored);
 }
 
 /* Returns NULL unless a coordinator stores its state in the topic. */

@@ -141,6 +141,19 @@ check_removal() {
     log 'removal stopped the brokers, and the purge kept the data'
 }
 
+# The mount point is the parent of all data directories, which must not also hide what the service remembers.
+check_missing_disk() {
+    mv /var/lib/barnabas /var/lib/barnabas.disk
+    systemctl start barnabasd 2>/dev/null && fail 'the service started without its disk'
+    until_true logged barnabasd 'mount its disk.*barnabasd format --config /etc/barnabas/broker.ini --ignore-formatted'
+    [ -z "$(ls -A /var/lib/barnabas/broker)" ] || fail 'the service wrote to the mount point'
+    run mount --bind /var/lib/barnabas.disk /var/lib/barnabas
+    until_true record_is_readable
+    run systemctl stop barnabasd
+    umount /var/lib/barnabas && rm -r /var/lib/barnabas && mv /var/lib/barnabas.disk /var/lib/barnabas || fail 'cannot undo the mount'
+    log 'the service waited for its disk, and then started unaided'
+}
+
 # start_fails_with TEXT: the service must fail without restarting, and its status must name the remedy.
 start_fails_with() {
     systemctl start barnabasd 2>/dev/null && fail "the service started, although it should have asked for $1"
@@ -164,6 +177,7 @@ check_kafka_files() {
     [ -z "$(find /data/kafka ! -user kafka)" ] || fail 'a data file does not belong to the user kafka'
     # The sample configuration of Kafka 4.4.0 uses this directory. A private /tmp would silently lose its contents.
     echo log.dirs=/tmp/kraft-combined-logs >>/etc/kafka/server.properties
+    rm /var/lib/barnabas-service/broker/log-dirs
     start_fails_with ReadWritePaths=
     log "the unit runs with Kafka's user, configuration and directories"
 }
@@ -257,6 +271,7 @@ check_sandbox
 check_reload_and_upgrade
 check_watchdog
 check_removal
+check_missing_disk
 check_kafka_files
 
 start_all

@@ -24,6 +24,7 @@ struct open_entry {
 
 struct open_task {
     struct task task;
+    bool must_be_formatted;
     struct env_file *lock;
     struct log_dir_open_result found;
     struct checkpoint checkpoints[CHECKPOINTS];
@@ -81,20 +82,10 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
     return e;
 }
 
-/* Returns true if the log directory has a meta.properties file. If it has none, its parent
- * directories must be fsynced, because an earlier process may have created them and died before
- * syncing. */
-static bool is_formatted(struct env_fs *fs, const char *path)
-{
-    AUTO_FREE char *meta = path_join(path, "meta.properties");
-    return env_fs_touch(fs, meta, ENV_OPEN_READ, NULL) == ERR_NONE;
-}
-
+/* Also syncs the parents of directories that exist, because an earlier process may have created
+ * them and died before syncing. */
 static enum err create_directories(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    if (is_formatted(fs, path)) {
-        return ERR_NONE;
-    }
     AUTO_FREE char *part = mem_strdup(path);
     enum err e = ERR_NONE;
     for (char *at = part + 1; e == ERR_NONE; at++) {
@@ -115,6 +106,14 @@ static enum err create_directories(struct env_fs *fs, const char *path, struct e
         }
     }
     return e;
+}
+
+static enum err find_or_create_directory(struct open_task *t, struct env_fs *fs)
+{
+    AUTO_FREE char *meta = path_join(t->task.path, DIR_META_FILE);
+    struct err_text *text = &t->task.text;
+    enum err e = env_fs_touch(fs, meta, ENV_OPEN_READ, t->must_be_formatted ? text : NULL);
+    return e == ERR_NONE || t->must_be_formatted ? e : create_directories(fs, t->task.path, text);
 }
 
 static void on_name(void *ctx, const char *name, bool is_dir)
@@ -453,7 +452,7 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
 static void open_run(struct task *task, struct env_fs *fs)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
-    enum err e = create_directories(fs, t->task.path, &task->text);
+    enum err e = find_or_create_directory(t, fs);
     static enum err (*const steps[])(struct open_task *,
                                      struct env_fs *) = {lock_directory,
                                                          read_meta,
@@ -603,18 +602,17 @@ static void open_finished(struct task *task)
     dir->opened(dir->ctx, dir, &t->found);
 }
 
-static void dir_submit_open(struct log_dir *dir)
+static void dir_submit_open(struct log_dir *dir, bool must_be_formatted)
 {
     static const struct task_ops task_ops = {open_run, open_finished, open_release};
     struct open_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    task->must_be_formatted = must_be_formatted;
     list_init(&task->remnants);
     task_submit(&task->task, dir->bulk_queue);
 }
 
-struct log_dir *log_dir_open(struct env *env, const char *path,
-                             void (*opened)(void *ctx, struct log_dir *dir,
-                                            const struct log_dir_open_result *found),
-                             void *ctx)
+static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened_fn *opened,
+                               void *ctx)
 {
     ASSERT(opened != NULL);
     ASSERT(path[0] != '\0' && strlen(path) < LOG_PATH_MAX - LOG_NAME_MAX);
@@ -661,6 +659,21 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
         sync_group_init(&dir->writers[i], dir, &group_write_ops,
                         i == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_APPEND);
     }
-    dir_submit_open(dir);
+    return dir;
+}
+
+struct log_dir *log_dir_open(struct env *env, const char *path, log_dir_opened_fn *opened,
+                             void *ctx)
+{
+    struct log_dir *dir = dir_new(env, path, opened, ctx);
+    dir_submit_open(dir, false);
+    return dir;
+}
+
+struct log_dir *log_dir_open_formatted(struct env *env, const char *path, log_dir_opened_fn *opened,
+                                       void *ctx)
+{
+    struct log_dir *dir = dir_new(env, path, opened, ctx);
+    dir_submit_open(dir, true);
     return dir;
 }

@@ -80,6 +80,8 @@ public class SettingsTable {
         intend("extra", "remote.log.scrubber.read.max.bytes.per.day");
         // Kafka has no write-ahead journal.
         intend("extra", "log.journal.bytes");
+        // Kafka never formats a log directory at startup.
+        intend("extra", "log.dirs.auto.format.enable", "log.dirs.state.file");
         // Kafka does not detect hung disks.
         intend("extra", "log.dir.hang.timeout.ms");
         // Kafka does not limit the number of delegation tokens.
