@@ -313,7 +313,8 @@ int32_t quorum_epoch_before(const struct quorum *quorum, int64_t offset);
 /* Finds the largest epoch up to `epoch`, and its end offset (KafkaRaftLog.endOffsetForEpoch). */
 void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *found_epoch,
                          int64_t *end_offset);
-/* Returns the offset below which all records are known to be committed, or -1. */
+/* Returns the offset below which all records are known to be committed, from this run or from the
+ * last checkpoint of an earlier one. */
 int64_t quorum_committed_end(const struct quorum *quorum);
 
 bool quorum_snapshot_due(const struct quorum *quorum);

@@ -106,6 +106,8 @@ int64_t quorum_committed_end(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t end = newest == NULL ? -1 : newest->id.end_offset;
+    int64_t checkpointed = log_recovered_high_watermark(quorum->log);
+    end = MAX(end, checkpointed);
     return MAX(end, quorum->high_watermark);
 }
 
