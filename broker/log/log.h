@@ -14,9 +14,7 @@
  *
  * A full disk is not a failure. Queued batches are retried every second, new appends are rejected
  * (log_dir_full), and reads continue. A queued batch may therefore be written after its producer
- * has received an error; an idempotent producer's retry is then detected as a duplicate.
- *
- * Errors of type int16_t are Kafka error codes (common/wire/kafka_error.h). */
+ * has received an error; an idempotent producer's retry is then detected as a duplicate. */
 #pragma once
 
 #include "broker/env/env.h"

@@ -10,7 +10,7 @@
  * batch can be lost only together with the leadership, and the runtime then rolls back by
  * discarding the shard. A write that times out therefore stays in effect.
  *
- * Errors of type int16_t are Kafka error codes. Source: Kafka's CoordinatorRuntime. */
+ * Source: Kafka's CoordinatorRuntime. */
 #pragma once
 
 #include "broker/env/scheduler.h"

@@ -1,6 +1,6 @@
 /* Groups that use the consumer rebalance protocol (KIP-848). To the shared membership
  * (modern_group.h) they add regular expressions, a choice of assignors and classic members. Private
- * to the group coordinator. Errors of type int16_t are Kafka error codes. */
+ * to the group coordinator. */
 #pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"

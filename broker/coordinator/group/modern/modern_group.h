@@ -11,8 +11,7 @@
  *
  * Each step appends its own batch and leaves a valid group, so the next heartbeat resumes after a
  * failed append or a failover. Except for a new target, only replay changes stored state. An append
- * may therefore replace or free what a handler has read. Errors of type int16_t are Kafka error
- * codes.
+ * may therefore replace or free what a handler has read.
  *
  * The unit of assignment is a struct partition_id. Only the protocol interprets its topic ID, so it
  * can also stand for a subtopology and a task's role. */

@@ -1,5 +1,5 @@
 /* Share groups (KIP-932), whose members consume partitions together. Private to the group
- * coordinator. Errors of type int16_t are Kafka error codes.
+ * coordinator.
  *
  * The group's progress is in the share coordinator (share/persister.h). The group only records for
  * which partitions such state exists, and assigns a partition once its state is initialized. */
