@@ -17,10 +17,11 @@ PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llv
 
 # packages_missing NAME...: prints the packages that are not installed.
 packages_missing() {
-    local name
+    local name states
+    states=$(dpkg-query -W -f ' ${Package}: ${Status} ${Package}:${Architecture}: ${Status}\n' "$@" 2>/dev/null)
     for name in "$@"; do
-        case $(dpkg-query -W -f '${Status}' "$name" 2>/dev/null) in
-        'install ok installed') ;;
+        case $states in
+        *" $name: install ok installed"*) ;;
         *) printf '%s ' "$name" ;;
         esac
     done

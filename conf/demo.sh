@@ -238,13 +238,9 @@ start_brokers() {
 }
 
 create_topics() {
-    local topic
     local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
     quietly console cluster check --wait --timeout 60
-    for topic in 'page-views 6 3 retention.ms=1h' 'orders 6 3' 'payments 3 3' 'stock 3 3 cleanup.policy=compact' 'invoices 1 3'; do
-        quietly console topic create $topic
-    done
-    quietly console quota set client=storefront produce=1MB
+    quietly console cluster apply conf/demo/shop.yaml
 }
 
 tier_brokers() {

@@ -82,8 +82,9 @@ def start_producer(client_id, config, topic, *arguments):
 
 
 def start_consumer(client_id, config, group, topic, *arguments, stdout=subprocess.DEVNULL):
+    # A member learns of a rebalance from its heartbeat, which by default would delay the group for three seconds.
     return start_kcat(client_id, config, '-u', '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=1000',
-                      *arguments, '-G', group, topic, stdin=subprocess.DEVNULL, stdout=stdout)
+                      '-X', 'heartbeat.interval.ms=500', *arguments, '-G', group, topic, stdin=subprocess.DEVNULL, stdout=stdout)
 
 
 def write(producer, generate, count):
