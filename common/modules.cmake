@@ -57,7 +57,8 @@ if(BARNABAS_PRECOMPILE)
   file(CONFIGURE OUTPUT generated/prelude.c CONTENT "")
   add_library(prelude OBJECT ${PROJECT_BINARY_DIR}/generated/prelude.c)
   target_link_libraries(prelude PRIVATE barnabas_flags)
-  target_precompile_headers(prelude PRIVATE <common/base/prelude.h>)
+  target_precompile_headers(prelude PRIVATE <common/base/prelude.h> <common/base/config.h> <common/base/hash.h>
+    <common/base/logger.h> <common/wire/wire.h>)
 endif()
 
 function(use_precompiled_prelude target)

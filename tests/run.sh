@@ -25,10 +25,19 @@ install_packages() {
     packages_need $PACKAGES_BUILD $PACKAGES_TEST "$@" && packages_unpack_kerberos || exit 2
 }
 
+# configure PRESET: this takes seconds, so it is left to Ninja unless the presets or the options have changed.
+configure() {
+    local cache=build/$1/CMakeCache.txt werror=${BARNABAS_WERROR:-OFF}
+    if [ "build/$1/build.ninja" -nt CMakePresets.json ] && grep -qx 'BARNABAS_TESTS:.*=ON' "$cache" &&
+        grep -qx "BARNABAS_WERROR:.*=$werror" "$cache"; then
+        return 0
+    fi
+    cmake --preset "$1" -DBARNABAS_TESTS=ON -DBARNABAS_WERROR="$werror" >/dev/null
+}
+
 # build PRESET [TARGET...]: configures and builds, or exits.
 build() {
-    cmake --preset "$1" -DBARNABAS_TESTS=ON -DBARNABAS_WERROR="${BARNABAS_WERROR:-OFF}" >/dev/null &&
-        ninja -C "build/$1" "${@:2}" || exit 1
+    configure "$1" && ninja -C "build/$1" "${@:2}" || exit 1
 }
 
 # run_ctest PRESET [CTEST_ARG...]
