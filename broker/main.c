@@ -119,7 +119,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
                          ? ERR_NONE
                          : monitoring_start(os, settings, &program.broker, &monitoring, &text);
     if (error != ERR_NONE) {
-        return report_error(broker_exit_for(error), text.text);
+        return report_error(exit_code_for(error), text.text);
     }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);

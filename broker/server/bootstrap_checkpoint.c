@@ -70,7 +70,7 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return true;
     }
     if (error != ERR_NONE) {
-        server_fail(broker, broker_exit_for(error),
+        server_fail(broker, exit_code_for(error),
                     "cannot read %s: %s. Delete this file if the cluster already exists; otherwise "
                     "empty the directory and format it again",
                     records->path, cause.text);

@@ -14,23 +14,9 @@
 
 #include "broker/env/env.h"
 #include "broker/config/broker_config.h"
+#include "broker/server/exit_code.h"
 
 struct broker;
-
-/* Process exit codes. The systemd unit depends on these values. */
-enum broker_exit {
-    BROKER_EXIT_OK = 0,
-    /* The cause may pass without an operator, so systemd starts the node again. A check that leads
-     * here must give the same result after that restart, unless its cause has passed. */
-    BROKER_EXIT_FAILED = 1,
-    BROKER_EXIT_USAGE = 2, /* The arguments or settings are invalid. */
-    /* Another process has a port or directory, access is denied, the data belongs to another
-     * cluster or node, or the metadata is corrupt or unsupported. */
-    BROKER_EXIT_REFUSED = 3,
-};
-
-/* Returns the exit code for an error of a file or socket that prevents the start. */
-enum broker_exit broker_exit_for(enum err error);
 
 struct broker_callbacks {
     /* Called when the node starts serving clients. broker_host() and broker_port() are then

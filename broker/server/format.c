@@ -265,7 +265,7 @@ static void on_files_written(struct env_job *job)
     if (format->after != NULL) {
         format->after(broker);
     } else if (format->error != ERR_NONE) {
-        server_fail(broker, broker_exit_for(format->error),
+        server_fail(broker, exit_code_for(format->error),
                     "cannot write the initial voters and users: %s", format->text.text);
     } else if (broker->phase == BROKER_STARTING) {
         format->then(broker);

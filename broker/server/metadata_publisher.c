@@ -64,7 +64,7 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        server_fail(broker, broker_exit_for(error), "cannot open the metadata log: %s", text->text);
+        server_fail(broker, exit_code_for(error), "cannot open the metadata log: %s", text->text);
     }
 }
 

@@ -78,8 +78,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        server_fail(broker, broker_exit_for(error), "cannot format a log directory: %s",
-                    text->text);
+        server_fail(broker, exit_code_for(error), "cannot format a log directory: %s", text->text);
     }
     if (finish_dir_step(broker)) {
         dirs_formatted(broker);
@@ -145,7 +144,7 @@ static bool tolerate_offline_dir(struct broker *broker, int i)
         ARRAY_ALL(other, broker->found, broker->dir_count, other->error != ERR_NONE);
     if (broker->format_only || i == broker->settings->metadata_dir_index || has_no_data_dir ||
         found->error == ERR_IN_USE) {
-        server_fail(broker, is_missing ? BROKER_EXIT_FAILED : broker_exit_for(found->error), "%s",
+        server_fail(broker, is_missing ? BROKER_EXIT_FAILED : exit_code_for(found->error), "%s",
                     (const char *)cause.data);
         return false;
     }
@@ -337,7 +336,7 @@ static bool listen_all(struct broker *broker)
     struct err_text text;
     enum err error = socket_server_listen(&broker->sockets, &text);
     if (error != ERR_NONE) {
-        server_fail(broker, broker_exit_for(error), "%s", text.text);
+        server_fail(broker, exit_code_for(error), "%s", text.text);
     }
     return error == ERR_NONE;
 }

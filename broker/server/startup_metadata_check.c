@@ -97,7 +97,7 @@ static bool evaluate(struct node_preflight *check)
     struct err_text source;
     err_set(&source, "the metadata in %s", check->dir);
     if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
-        server_fail(broker, broker_exit_for(check->error), "cannot read %s: %s", source.text,
+        server_fail(broker, exit_code_for(check->error), "cannot read %s: %s", source.text,
                     check->text.text);
         return false;
     }

@@ -139,9 +139,9 @@ static bool replica_is_in_dir(const struct cluster *cluster, const char *topic, 
 static int16_t assign(struct cluster *cluster, int64_t epoch, const char *name, int32_t partition,
                       const struct uuid *directory);
 
-/* A sole replica leads again as soon as its broker reports a new directory, since no other broker
- * has the lost data. */
-static void sole_replica_restarts_in_a_new_directory(void **state)
+/* The old directory may only be unmounted, so a sole replica starts empty only after an unclean
+ * election. Apache Kafka 4.4.0 accepts the assignment. */
+static void sole_replica_waits_for_its_directory(void **state)
 {
     (void)state;
     struct cluster cluster;
@@ -149,7 +149,11 @@ static void sole_replica_restarts_in_a_new_directory(void **state)
     int32_t old_leader_epoch = partition_of(&cluster, "alone")->leader_epoch;
     restart_with_dirs(&cluster, &cluster.replacement, 1);
     assert_int_equal(partition_of(&cluster, "alone")->leader, -1);
-    assert_int_equal(assign(&cluster, cluster.one, "alone", 0, &cluster.replacement), 0);
+    assert_int_equal(assign(&cluster, cluster.one, "alone", 0, &cluster.replacement),
+                     KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(partition_of(&cluster, "alone")->leader, -1);
+    assert_true(replica_is_in_dir(&cluster, "alone", 0, &cluster.first));
+    assert_int_equal(elect(&cluster, "alone", 1), KAFKA_NONE);
     assert_int_equal(partition_of(&cluster, "alone")->leader, 1);
     assert_true(partition_of(&cluster, "alone")->leader_epoch > old_leader_epoch);
     assert_true(replica_is_in_dir(&cluster, "alone", 0, &cluster.replacement));
@@ -476,7 +480,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(broker_with_empty_disk_is_not_elected),
         cmocka_unit_test(unclean_election_recovers_from_a_lost_directory),
-        cmocka_unit_test(sole_replica_restarts_in_a_new_directory),
+        cmocka_unit_test(sole_replica_waits_for_its_directory),
         cmocka_unit_test(follower_must_report_new_directory_before_joining_isr),
         cmocka_unit_test(adding_a_directory_keeps_existing_assignments),
         cmocka_unit_test(directory_failure_fails_over_its_partitions),
