@@ -267,7 +267,9 @@ static void add_file(void *ctx, const char *name, bool is_dir)
     snprintf(key, sizeof key, "%s%s%s", walk->folder, name, is_dir ? "/" : "");
     struct object_stat stat = {0};
     enum err e = object_call_is_cancelled(walk->call) ? ERR_CANCELLED : ERR_NONE;
-    e = e == ERR_NONE && !is_dir ? stat_object(walk->call, key, &stat, walk->text) : e;
+    if (e == ERR_NONE && !is_dir) {
+        e = stat_object(walk->call, key, &stat, walk->text);
+    }
     if (e == ERR_NONE) {
         e = object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text);
     }

@@ -40,7 +40,9 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool commi
         AUTO_FREE char *path = path_join(item->path, EPOCH_CHECKPOINT_FILE);
         e = commit ? checked_file_commit(fs, path, text)
                    : checked_file_stage(fs, path, &item->content, false, text);
-        e = e == ERR_NONE && !commit ? partition_put_id_copy(item, fs, false, text) : e;
+        if (e == ERR_NONE && !commit) {
+            e = partition_put_id_copy(item, fs, false, text);
+        }
     }
     RETURN_IF_ERROR(e);
     return sync_all(fs, round->lock, text);

@@ -64,7 +64,9 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
             needs_sync = true;
         }
     }
-    e = e == ERR_NONE && needs_sync ? env_fs_sync_data(fs, file, text) : e;
+    if (e == ERR_NONE && needs_sync) {
+        e = env_fs_sync_data(fs, file, text);
+    }
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 

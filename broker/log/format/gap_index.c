@@ -210,7 +210,9 @@ enum err gap_writer_finish(struct gap_writer *w, struct env_fs *fs, bool sync,
     if (e == ERR_NONE) {
         e = env_fs_truncate(fs, w->file, w->position, &w->text);
     }
-    e = e == ERR_NONE && sync ? segment_sync(fs, w->file, &w->text) : e;
+    if (e == ERR_NONE && sync) {
+        e = segment_sync(fs, w->file, &w->text);
+    }
     if (e != ERR_NONE) {
         err_set(text, "%s", w->text.text);
     }

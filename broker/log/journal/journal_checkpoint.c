@@ -220,7 +220,9 @@ static enum err write_points(struct checkpoint_task *t, struct env_fs *fs)
     for (size_t i = 0; e == ERR_NONE && i < t->points.count; i++) {
         e = commit_point_write(&t->points.items[i], fs, file, &t->task.text);
     }
-    e = e == ERR_NONE && file != NULL ? env_fs_sync_data(fs, file, &t->task.text) : e;
+    if (e == ERR_NONE && file != NULL) {
+        e = env_fs_sync_data(fs, file, &t->task.text);
+    }
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 

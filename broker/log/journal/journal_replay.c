@@ -194,7 +194,9 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     }
     /* The segments are synced first, because the journal's last commit may never have become
      * durable. */
-    e = e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
+    if (e == ERR_NONE && replay->lock != NULL) {
+        e = sync_all(fs, replay->lock, text);
+    }
     if (e == ERR_NONE) {
         e = commit_points_append(&points, fs, replay->dir_path, text);
     }

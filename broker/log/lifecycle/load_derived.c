@@ -227,7 +227,9 @@ enum err load_gap_indexes(struct load *load, struct env_fs *fs, bool from_manife
                                          &load->task.text)
                     : gap_index_sync(fs, path, segment->base_offset, &load->task.text);
         }
-        e = e == ERR_NONE && rebuilds ? rebuild_gap_index(load, fs, i, &budget_bytes) : e;
+        if (e == ERR_NONE && rebuilds) {
+            e = rebuild_gap_index(load, fs, i, &budget_bytes);
+        }
         k += exists;
         i++;
     }

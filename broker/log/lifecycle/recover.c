@@ -422,7 +422,9 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         if (precedes_gap && load->continuation < 0 && is_marked(load, load->bases[i])) {
             load->continuation = load->segments[i].end_offset; /* The gap may be that damage. */
         }
-        e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_after(load, fs, i) : e;
+        if (e == ERR_NONE && load->keeps_damage) {
+            e = load_replace_missing_after(load, fs, i);
+        }
         check_from += i < check_from && load->base_count > count;
     }
     return e;
@@ -542,7 +544,9 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         load->clean = false;
     }
     enum err e = load_epochs(load, fs);
-    e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_start(load, fs) : e;
+    if (e == ERR_NONE && load->keeps_damage) {
+        e = load_replace_missing_start(load, fs);
+    }
     load->verify = load->verify || lacks_first_epochs(load);
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};

@@ -92,7 +92,9 @@ static void drop_run(struct task *task, struct env_fs *fs)
             e = env_fs_sync_dir(fs, t->task.path, &task->text);
         }
     }
-    e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
+    if (e == ERR_NONE && t->tiered) {
+        e = save_first_snapshot(t, fs);
+    }
     if (e == ERR_NONE && t->saved_start >= 0) {
         t->saved_start = t->next_base;
         e = local_start_file_write(fs, task->path, &t->saved_start, &task->text);

@@ -66,7 +66,9 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
             *budget_bytes -= (int64_t)iov.size;
         }
     }
-    e = e == ERR_NONE && *budget_bytes < initial_budget ? env_fs_sync_data(fs, to, text) : e;
+    if (e == ERR_NONE && *budget_bytes < initial_budget) {
+        e = env_fs_sync_data(fs, to, text);
+    }
     env_file_unref(from);
     env_file_unref(to);
     return e;

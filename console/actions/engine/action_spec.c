@@ -50,7 +50,9 @@ enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
             e = (*set)(spec, *spec->args++, text);
         }
     }
-    e = e == ERR_NONE && ops->parse != NULL ? ops->parse(spec, text) : e;
+    if (e == ERR_NONE && ops->parse != NULL) {
+        e = ops->parse(spec, text);
+    }
     if (e != ERR_NONE) {
         action_spec_free(spec);
     }

@@ -229,7 +229,9 @@ enum err client_properties_load(struct settings *s, struct bytes *notice, struct
     enum err e = collect_entries(&l, text);
     /* The protocol decides which of the other settings are used. */
     const struct entry *protocol = find_entry(&l, "security.protocol");
-    e = e == ERR_NONE && protocol != NULL ? apply_entry(&l, protocol, text) : e;
+    if (e == ERR_NONE && protocol != NULL) {
+        e = apply_entry(&l, protocol, text);
+    }
     for (size_t i = 0; e == ERR_NONE && i < l.count; i++) {
         e = apply_entry(&l, &l.entries[i], text);
     }
