@@ -3,18 +3,19 @@
 #
 #   tests/run.sh                        the quick suite, built in build/dev like the demo
 #   tests/run.sh PATH [PYTEST_ARG...]   the Python tests in a file or folder; PATH::NAME selects one test
+#   tests/run.sh -k NAME | -m MARKER    the Python tests with that name or marker; long ones run only with "-m long"
 #   tests/run.sh CTEST_ARG...           some C tests, such as "-R quorum" or "-L unit" (labels are folder names)
 #   tests/run.sh --all                  all that a change must pass, as listed in run_all below; needs root and Debian 12
 #   tests/run.sh --coverage             the quick suite, then line coverage; the report is build/coverage/report/index.html
 #
 # Exit status: 0 if all passed, 1 if a build or a test failed, 2 if packages cannot be installed.
-# With CI=true, compiler warnings are errors and a skipped test is a failure.
+# With --all or CI=true, compiler warnings are errors. With CI=true, a skipped test is a failure.
 set -u -o pipefail
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
 
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
-[ "${CI:-}" != true ] || BARNABAS_WERROR=ON
+[ "${CI:-}" != true ] && [ "${1:-}" != --all ] || BARNABAS_WERROR=ON
 CORES=$(nproc)
 FAILED=()
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
@@ -103,12 +104,14 @@ seeds_and_static_analysis() {
 run_all() {
     step build asan
     step build release installed_files sim unsanitized_tests
+    step build dev barnabasd barnabas
     step run_ctest asan -LE exhaustive
     step run_ctest release -L unsanitized
     start_background 19 seeds_and_static_analysis
     step tests/mutants/run.py --build build/release --sample 12
     step tests/lint/console_only_build.sh
     step tests/integration/tsan.sh
+    step run_pytest release tests -m unsanitized
     step run_pytest asan tests -n $((2 * CORES + 1)) --maxprocesses 16 --durations 20
     finish_background
 }
@@ -132,6 +135,11 @@ case ${1:-} in
     find build/coverage -name '*.gcda' -delete
     run_quick coverage
     step tests/coverage.py
+    ;;
+-k | -m)
+    install_packages
+    build dev test_programs
+    step run_pytest dev tests "$@"
     ;;
 -*)
     install_packages

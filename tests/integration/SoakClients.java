@@ -1,4 +1,4 @@
-// The Java clients of soak.py. Each workload runs in its own thread, and prints the history that soak_features.py checks.
+// The Java clients of test_soak.py. Each workload runs in its own thread, and prints the history that soak_features.py checks.
 // Usage: SoakClients APP_PROPERTIES STOP_FILE. The producers end once STOP_FILE exists; the consumers run until they are killed.
 import java.nio.file.*;
 import java.time.Duration;
@@ -180,7 +180,7 @@ public class SoakClients {
 
     enum Repeat { NEVER, UNTIL_STOPPED, FOREVER }
 
-    // A fault may end a session with an error. soak.py fails if the workload then makes no progress.
+    // A fault may end a session with an error. test_soak.py fails if the workload then makes no progress.
     static void start(String name, Repeat repeat, Session session) {
         new Thread(() -> {
             do {

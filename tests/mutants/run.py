@@ -222,7 +222,8 @@ def try_seeds(mutant, build, work, options):
             return 'caught', f'by {checker_of(failure)} in sim {shlex.join(arguments)}: {failure[:200]}'
     if tried == seeds:
         raise MutantError(f'none of {len(seeds)} seeds caught it')
-    return 'undecided', f'after {len(tried)} of {len(seeds)} seeds; to finish, run tests/mutants/run.py --record {mutant.name}'
+    stale = ', including the recorded one' if RECORD.search(mutant.header) else ''
+    return 'undecided', f'after {len(tried)} of {len(seeds)} seeds{stale}; to finish, run tests/mutants/run.py --record {mutant.name}'
 
 
 def judge(path, build, options):
