@@ -84,6 +84,8 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
         log_output_print(why);
     } else if (code != BROKER_EXIT_OK) {
         logger_error(program->logger, "exiting with status %d: %s", (int)code, why);
+    } else if (program->options->ignore_formatted) {
+        printf("all log directories are formatted for cluster %s\n", broker_cluster_id(broker));
     } else if (program->options->format) {
         printf("formatted for cluster %s: %s\n", broker_cluster_id(broker),
                broker_data_dir(broker));

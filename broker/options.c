@@ -386,11 +386,11 @@ static const struct exit_row {
 } exits[] = {
     {"0", "clean shutdown, or the command succeeded and found no problem"},
     {"1", "an error that may pass: a disk is missing, full or failing, an address is not assigned, "
-          "or the controllers are unreachable or lack committed metadata"},
+          "or the controllers are unreachable"},
     {"2", "invalid arguments or settings"},
-    {"3",
-     "cannot start: a port or directory is in use or inaccessible, the data belongs to another "
-     "cluster or node, or the metadata is corrupt or unsupported"},
+    {"3", "an operator must act: a port or directory is in use or inaccessible, the data belongs "
+          "to another cluster or node, the metadata is corrupt or unsupported, or the controllers "
+          "have lost some"},
     {"4", "verify found only an incomplete write, which the next start removes"},
     {"5", "verify or dump-log found a wrong index or other file that the node rebuilds"},
     {"6", "verify or dump-log found damaged records, or damage to a file that cannot be rebuilt"},

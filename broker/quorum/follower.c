@@ -5,8 +5,8 @@
  * fsynced end offset.
  *
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
- * node fails instead. It stores its high watermark as it stops, so it refuses again after a
- * restart, until a leader has those records. */
+ * node fails instead, with ERR_FENCED. Its checkpointed high watermark makes it refuse again after
+ * a restart. It cannot detect a leader that has other records with the same offsets and epochs. */
 #include "broker/metrics/counters.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
@@ -88,16 +88,18 @@ static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t 
     ASSERT(end >= 0 && end <= log_assigned_end(quorum->log));
     if (end < quorum_committed_end(quorum)) {
         struct err_text text = {{0}};
-        err_set(&text,
-                "node %" PRId32 ", leader of epoch %" PRId32
-                ", lacks committed metadata: the leader's records for epoch %" PRId32
-                " end at offset %" PRId64 ", but the local high watermark is %" PRId64
-                ". The controllers may have started without their disks, or from old copies. Mount "
-                "their disks, or stop them and run `barnabasd recover-quorum` with this node's "
-                "metadata, which may be the last copy",
-                quorum->election.leader_id, quorum->election.epoch, epoch, end_offset,
-                quorum_committed_end(quorum));
-        quorum_fail(quorum, ERR_CORRUPT, &text);
+        err_set(
+            &text,
+            "node %" PRId32 ", leader of epoch %" PRId32
+            ", lacks committed metadata: the leader's records for epoch %" PRId32
+            " end at offset %" PRId64 ", but the local high watermark is %" PRId64
+            ". Stop the controllers, which may have started without their disks or from old "
+            "copies. "
+            "Then mount those disks, or give this node's metadata to `barnabasd recover-quorum` "
+            "(\"Recovering from a lost quorum\" in operations.md)",
+            quorum->election.leader_id, quorum->election.epoch, epoch, end_offset,
+            quorum_committed_end(quorum));
+        quorum_fail(quorum, ERR_FENCED, &text);
         return;
     }
     log_truncate(quorum->log, end);

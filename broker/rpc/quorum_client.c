@@ -112,7 +112,8 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
     env_error(peer->peers->env,
               "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
               "cluster %s (meta.properties). If the address is wrong, correct %s. If a node has "
-              "the wrong id, correct or unset its cluster.id and restart it with new log.dirs",
+              "the wrong id, correct or unset its cluster.id and restart it with new log.dirs and "
+              "without its old log.dirs.state.file",
               name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
               address_source(peer));
 }

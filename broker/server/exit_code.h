@@ -10,7 +10,8 @@ enum broker_exit {
     BROKER_EXIT_FAILED = 1,
     BROKER_EXIT_USAGE = 2, /* The arguments or settings are invalid. */
     /* Another process has a port or directory, access is denied, the data belongs to another
-     * cluster or node, or the metadata is corrupt or unsupported. */
+     * cluster or node, the metadata is corrupt or unsupported, or the controllers have lost some.
+     */
     BROKER_EXIT_REFUSED = 3,
 };
 

@@ -11,7 +11,6 @@
 #include "broker/server/server_internal.h"
 
 #define CLUSTER_ID_KEY "\ncluster.id="
-#define DIRECTORY_LINE "\ndirectory=%s\n"
 
 enum { FILE_MAX_BYTES = 1 << 20 };
 
@@ -31,10 +30,19 @@ struct formatted_dirs {
     struct err_text text;
 };
 
+static void append_directory_line(struct bytes *out, const char *path)
+{
+    size_t length = strlen(path);
+    while (length > 1 && path[length - 1] == '/') {
+        length--;
+    }
+    bytes_printf(out, "\ndirectory=%.*s\n", (int)length, path);
+}
+
 static bool is_listed(const struct formatted_dirs *self, const char *path)
 {
     LOCAL_BYTES(line);
-    bytes_printf(&line, DIRECTORY_LINE, path);
+    append_directory_line(&line, path);
     return self->state == FILE_READ
                ? strstr((const char *)self->content.data, (const char *)line.data) != NULL
                : self->state == FILE_UNREADABLE;
@@ -125,7 +133,7 @@ static void encode(const struct formatted_dirs *self, struct bytes *out)
     for (int i = 0; i < broker->all_dir_count; i++) {
         const char *path = server_dir_path(broker, i);
         if (broker->found[i].formatted || is_listed(self, path)) {
-            bytes_printf(out, DIRECTORY_LINE, path);
+            append_directory_line(out, path);
         }
     }
 }
@@ -181,7 +189,7 @@ static void describe_format_command(const struct broker *broker, const char *pat
     const char *config = broker->settings->config_file;
     bytes_printf(out, "`barnabasd format %s%s --ignore-formatted",
                  config != NULL ? "--config " : "", config != NULL ? config : "OPTIONS");
-    /* A sole voter gets a new cluster id, so that no broker takes it for the old cluster. */
+    /* A sole voter has no cluster left to join, so the command must not suggest the old id. */
     if (holds_metadata(broker, path) && broker->settings->cluster_id[0] == '\0' &&
         cluster_id_needs_voters(broker)) {
         bool is_known = self != NULL && self->state == FILE_READ;
@@ -204,8 +212,12 @@ void formatted_dirs_describe_missing(const struct broker *broker, const char *pa
                  path, cause);
     describe_format_command(broker, path, out);
     bytes_printf(out, " as the node's user");
+    if (holds_metadata(broker, path)) {
+        bytes_printf(out, ". If most controllers have lost their disks, follow \"Recovering from a "
+                          "lost quorum\" in operations.md");
+    }
     if (is_automatic(broker) && holds_metadata(broker, path)) {
-        bytes_printf(out, ". To start as a node of another cluster, remove %s instead",
+        bytes_printf(out, ". To start another cluster or join one, remove %s instead",
                      broker->formatted_dirs->path);
     }
 }

@@ -210,7 +210,10 @@ static bool check_metadata_location(struct broker *broker)
             server_fail(
                 broker, BROKER_EXIT_REFUSED,
                 "%s holds partitions, but the metadata directory %s has no metadata log: mount its "
-                "disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0",
+                "disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC
+                "-0. If the disk is lost, "
+                "follow \"Recovering from a lost quorum\" in operations.md, or move the partitions "
+                "away to start an empty cluster",
                 log_dir_path(dir), settings->metadata_dir);
             return false;
         }

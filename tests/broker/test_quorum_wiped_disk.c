@@ -1,5 +1,6 @@
 /* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
  * cluster must survive the loss of its first leader. */
+#include "broker/server/server_internal.h"
 #include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;
@@ -101,7 +102,7 @@ static bool has_observer_failed(struct cluster *all)
 }
 
 /* The only controller loses its disk and gets the same cluster id again. The broker has the last
- * copy of the metadata, and systemd restarts it after each refusal. */
+ * copy of the metadata, and an operator restarts it after each refusal. */
 static void restarted_observer_keeps_committed_records(void **state)
 {
     (void)state;
@@ -130,6 +131,7 @@ static void restarted_observer_keeps_committed_records(void **state)
             }
             assert_true(cluster_run(&cluster, has_observer_failed, 10000));
             assert_non_null(strstr(observer->failure, "recover-quorum"));
+            assert_int_equal(observer->server->broker->exit_code, BROKER_EXIT_REFUSED);
             assert_true(observer->durable >= committed_end);
             member_close(observer);
         }

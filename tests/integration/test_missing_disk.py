@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster
+from tests.support.cluster import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
 from tests.support.programs import BARNABASD
 
 pytestmark = pytest.mark.needs('kcat')
@@ -96,7 +96,9 @@ def test_one_missing_disk_takes_only_its_partitions_offline(guard):
 def test_an_operator_accepts_a_new_disk_and_the_loss_of_its_partitions():
     cluster, node, on_first, on_second = two_disks(remembers=True)
     unmount(node.more_dirs[0])
-    assert node.start().stop() == 0
+    node.start()
+    wait_for('a warning in the preview', lambda: 'may only be unmounted' in cluster.command('partition', 'elect-unclean', '--dry-run'))
+    assert node.stop() == 0
     accept_new_disk(node)
     node.start().wait_log('rejected the log directory assignment')
     assert leader(node, on_second) == -1
@@ -111,6 +113,7 @@ def test_a_directory_that_is_added_is_formatted_and_remembered():
     node.more_dirs = [node.data + '-added']
     assert node.start().stop() == 0
     unmount(node.more_dirs[0])
+    node.more_dirs[0] += '/'
     assert node.more_dirs[0] + ' has no meta.properties' in node.start().log()
 
 

@@ -204,6 +204,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
     struct action_brokers unread = {ids, 0};
     int64_t discarded = 0;
     int64_t end_offset = -1;
+    bool elects_offline_log = false;
     FOR_EACH(row, plan->rows, plan->row_count) {
         const struct election *e = row->data;
         discarded = model_sum(discarded, count_discarded(row));
@@ -211,6 +212,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
             const struct replica_log *log = &e->logs.logs[k];
             if (log->broker == row->after) {
                 end_offset = log->end_offset;
+                elects_offline_log |= log->error == KAFKA_KAFKA_STORAGE_ERROR;
             } else if (log->end_offset < 0 && unread.count < ACTION_MAX_REPLICAS &&
                        !action_brokers_contain(unread, log->broker)) {
                 ids[unread.count++] = log->broker;
@@ -219,6 +221,10 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
     }
     text_add(out, "%s%s record%s on live replicas", discarded > 0 ? "at least " : "",
              TEXT_COUNT(discarded), text_plural(discarded));
+    if (elects_offline_log) {
+        text_add(out,
+                 ", and all in the new leader's offline log, whose disk may only be unmounted");
+    }
     if (unread.count > 0) {
         text_add(out, ", and any ");
         if (plan->row_count == 1 && end_offset >= 0) {
