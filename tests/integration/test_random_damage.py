@@ -166,7 +166,8 @@ class RandomDamage(unittest.TestCase):
         bootstrap = self.cluster.bootstrap
         self.start_client('plain', HISTORY_PRODUCER, bootstrap, 'plain', str(PARTITIONS), '200', 'p', 'enable.idempotence=true', 'linger.ms=20')
         self.start_client('ledger', TRANSACTION_PRODUCER, bootstrap, 'ledger', str(PARTITIONS))
-        self.start_client('group', 'kcat', '-b', bootstrap, '-u', *CONSUMER, '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=200',
+        # Without -E, kcat exits once it has lost a connection to every broker, even if they were restarted one at a time.
+        self.start_client('group', 'kcat', '-b', bootstrap, '-E', '-u', *CONSUMER, '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=200',
                           '-G', 'readers', *TOPICS)
         committed, consumed = LineCounter(self.path('ledger'), b'committed'), LineCounter(self.path('group'), b'')
         wait_for('closed segments', lambda: committed() > 30 and consumed() > 0 and contents_of(self.cluster.broker(1), '__consumer_offsets-0'))
