@@ -24,6 +24,12 @@ def log_start(broker):
     return int(starts[-1]) if starts else 0
 
 
+def log_end(leader):
+    with leader.connect() as conn:
+        response = conn.call('DescribeQuorum', 0, Topics=[dict(TopicName='__cluster_metadata', Partitions=[dict(PartitionIndex=0)])])
+    return max(voter['LogEndOffset'] for voter in response['Topics'][0]['Partitions'][0]['CurrentVoters'])
+
+
 class Snapshots(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3, *SMALL)
@@ -64,11 +70,11 @@ class Snapshots(unittest.TestCase):
 
         leader = self.cluster.active_controller()
         lagging = next(b for b in brokers if b is not leader)
-        end = log_start(leader)
         lagging.kill9()
+        end = log_end(leader)  # The leader's log start can be far behind, because it keeps the snapshot that node 4 has fetched.
         others = [b for b in brokers if b is not lagging]
         self.create_topics(12, leader)
-        self.wait_trimmed(others, end + 20)
+        self.wait_trimmed(others, end)
         lagging.start()
         self.assertIn('has fetched snapshot', lagging.log())
         self.wait_known(lagging)
