@@ -1,6 +1,7 @@
 /* Chooses how to print a file. */
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
+#include "broker/log/format/journal_file.h"
 
 static const struct file_kind {
     const char *suffix;
@@ -10,7 +11,7 @@ static const struct file_kind {
     {".log", false, dump_segment},        {".checkpoint", false, dump_metadata_snapshot},
     {".index", true, dump_offset_index},  {".timeindex", true, dump_time_index},
     {".txnindex", false, dump_txn_index}, {".snapshot", false, dump_producer_snapshot},
-    {".discarded", false, dump_segment},
+    {".discarded", false, dump_segment},  {JOURNAL_UNREPLAYED_SUFFIX, false, dump_journal},
 };
 
 void dump_report(struct dump *dump, enum inspect_status status, const char *format, ...)
@@ -57,7 +58,7 @@ enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,
     if (kind == NULL) {
         dump_report(&dump, INSPECT_FAILED,
                     "unknown kind of file; the name must end in .log, .index, .timeindex, "
-                    ".txnindex, .snapshot, .discarded or .checkpoint");
+                    ".txnindex, .snapshot, .discarded, .unreplayed or .checkpoint");
     } else if (kind->needs_base_offset && dump.base_offset < 0) {
         dump_report(&dump, INSPECT_FAILED,
                     "the entries are relative to the base offset in the file's name; restore the "

@@ -22,6 +22,7 @@ void dump_report(struct dump *dump, enum inspect_status status, const char *form
 /* dump_segment.c */
 
 void dump_segment(struct dump *dump);
+void dump_journal(struct dump *dump);
 void dump_metadata_snapshot(struct dump *dump);
 
 /* dump_record.c */

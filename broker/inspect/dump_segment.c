@@ -5,6 +5,7 @@
  * cases the output continues at the next intact batch, where Kafka's tool may stop. */
 #include "broker/inspect/dump_internal.h"
 #include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_checker.h"
 #include "common/wire/record_iterator.h"
 
@@ -180,4 +181,28 @@ void dump_metadata_snapshot(struct dump *dump)
                strtol(epoch + 1, NULL, 10));
     }
     print_file(dump, true);
+}
+
+void dump_journal(struct dump *dump)
+{
+    LOCAL_BYTES(file);
+    struct journal_content content = {0};
+    struct err_text text = {"a later version of barnabasd wrote the file"};
+    if (env_fs_read_file(dump->fs, dump->path, JOURNAL_MAX_BYTES, &file, &text) != ERR_NONE ||
+        journal_parse(&file, &content) != ERR_NONE) {
+        dump_report(dump, INSPECT_FAILED, "%s", text.text);
+    }
+    FOR_EACH(entry, content.entries, content.count) {
+        struct batch batch;
+        printf("Appended to %s/%020" PRId64 ".log\n", entry->partition, entry->base_offset);
+        for (size_t at = 0;
+             batch_parse(entry->data + at, entry->size - at, &batch, NULL) == ERR_NONE;
+             at += batch.size) {
+            print_batch(dump, entry->data + at, entry->position + (int64_t)at);
+        }
+    }
+    if (content.damaged) {
+        dump_report(dump, INSPECT_DAMAGED, "some commits do not match their checksums");
+    }
+    mem_free(content.entries);
 }

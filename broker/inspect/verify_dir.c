@@ -72,7 +72,7 @@ int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const ch
                 partition_name_parse(partition, topic, sizeof topic, &key.partition)
             ? bsearch(&key, checkpoint->lines, checkpoint->count, sizeof key, compare_lines)
             : NULL;
-    return line != NULL ? line->offset : 0;
+    return line != NULL ? line->offset : -1;
 }
 
 static void read_checkpoints(struct verify *v)
@@ -159,6 +159,15 @@ static void verify_journal(struct verify *v)
     mem_free(content.entries);
 }
 
+static void report_set_aside_journal(void *ctx, const char *name, UNUSED bool is_dir)
+{
+    if (journal_is_set_aside(name)) {
+        verify_note_unknown(ctx, (struct verify_file){NULL, name},
+                            "read its records with barnabasd dump-log, and then remove the file.",
+                            "the journal was not replayed completely");
+    }
+}
+
 static void find_missing_partitions(struct verify *v, const struct listing *dirs)
 {
     const char *reported = "";
@@ -232,6 +241,8 @@ static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const 
     if (lock_directory(&v, &lock) && verify_identity(&v)) {
         read_shutdown_state(&v);
         verify_journal(&v);
+        /* A failed listing is reported with the partitions. */
+        (void)env_fs_list(fs, path, report_set_aside_journal, &v, NULL);
         read_checkpoints(&v);
         commit_points_read(&v.commit_points, fs, path);
         verify_bootstrap_checkpoint(&v);

@@ -25,12 +25,12 @@ struct verify {
     struct listed_segment *manifest; /* sorted by partition and base offset */
     size_t manifest_count;
     size_t manifest_capacity;
-    size_t manifest_position; /* Partitions are checked in the manifest's order. */
     /* Progress and results. */
     int64_t total_bytes;
     int64_t checked_bytes;
     int64_t next_progress_us;
     int64_t findings[INSPECT_FAILED + 1]; /* indexed by enum inspect_status */
+    int64_t unknown_ranges;
 };
 
 /* A file in the log directory, or in one of its partition directories. */
@@ -53,6 +53,9 @@ struct listing {
 void verify_report(struct verify *v, enum inspect_status status, struct verify_file file,
                    const char *remedy, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
+/* Prints what the files alone cannot settle. That does not affect the exit status. */
+void verify_note_unknown(struct verify *v, struct verify_file file, const char *remedy,
+                         const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Counts bytes of segments as checked, and prints the progress every few seconds. */
 void verify_progress(struct verify *v, int64_t bytes);
 /* Prints the totals, and returns the worst kind of finding. */
@@ -83,7 +86,7 @@ enum checked_state verify_text_file(struct verify *v, struct verify_file file,
 
 /* verify_dir.c */
 
-/* Returns the offset that one of the checkpoints in struct verify has for a partition, or 0. */
+/* Returns the offset that one of the checkpoints in struct verify has for a partition, or -1. */
 int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition);
 
 /* verify_metadata.c */

@@ -34,6 +34,20 @@ void verify_report(struct verify *v, enum inspect_status status, struct verify_f
     v->findings[status]++;
 }
 
+void verify_note_unknown(struct verify *v, struct verify_file file, const char *remedy,
+                         const char *format, ...)
+{
+    AUTO_FREE char *path = verify_path(v, file);
+    va_list args;
+    va_start(args, format);
+    printf("unknown: %s: ", path);
+    vprintf(format, args);
+    printf("\n  remedy: %s\n", remedy);
+    va_end(args);
+    fflush(stdout);
+    v->unknown_ranges++;
+}
+
 void verify_progress(struct verify *v, int64_t bytes)
 {
     int64_t now_us = env_stopwatch_us(v->env);
@@ -54,6 +68,9 @@ enum inspect_status verify_summarize(const struct verify *v)
             printf("; %s: %" PRId64, kinds[status].label, v->findings[status]);
             worst = (enum inspect_status)status;
         }
+    }
+    if (v->unknown_ranges > 0) {
+        printf("; unknown: %" PRId64, v->unknown_ranges);
     }
     printf("%s\n", worst == INSPECT_INTACT ? "; no problems" : "");
     fflush(stdout);

@@ -177,6 +177,33 @@ static void start_after_missing_segments(struct replica *replica, const struct l
     env_post(replica->manager->env, &replica->advance_post);
 }
 
+/* An unconfirmed gap counts as compacted if every replica has answered without its records. If this
+ * log's own cleaner has passed the gap, a silent replica delays that only for a while: after a
+ * migration from Kafka, every replica has such gaps.
+ */
+static void accept_gap(struct repair *repair, int64_t end_offset, int64_t now_ms)
+{
+    struct replica *replica = repair->replica;
+    const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
+    if (range == NULL || range->next_offset > end_offset || !log_damage_is_unconfirmed(range)) {
+        return;
+    }
+    bool is_plausible = range->next_offset <= log_clean_offset(replica->log);
+    bool has_waited = now_ms - repair->unanswered_since_ms >= SOURCE_WAIT_MS;
+    if (repair->compacted_source >= 0 || (repair->unanswered && !(is_plausible && has_waited))) {
+        return;
+    }
+    replica_log_line(replica, is_plausible && !repair->unanswered ? LOGGER_INFO : LOGGER_WARN,
+                     "%s-%d: no replica has supplied the offsets %lld to %lld (%s), so they count "
+                     "as compacted. If a segment file was removed, restore it from a backup",
+                     replica->topic, replica->key.partition, (long long)range->first_offset,
+                     (long long)range->next_offset - 1,
+                     repair->reasons.text[0] != '\0' ? repair->reasons.text
+                                                     : "there is no other replica");
+    log_damage_accept_gap(replica->log, range->first_offset);
+    replica_fire_watches(replica);
+}
+
 /* Ends the attempt on the damage below `end_offset`, and records why it remains. */
 static void give_up(struct repair *repair, int64_t end_offset)
 {
@@ -191,6 +218,7 @@ static void give_up(struct repair *repair, int64_t end_offset)
         repair->needs_copy = true;
         compaction_request_copy(replica, repair->compacted_source);
     }
+    accept_gap(repair, end_offset, now_ms);
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
     if (range != NULL && range->missing && may_start_after(replica->log, range) &&
         state == LOG_DAMAGE_NO_COPY && !repair->is_stored_elsewhere &&
@@ -307,6 +335,38 @@ static size_t size_before_divergence(const struct repair *repair,
     return size;
 }
 
+/* Apache Kafka does not say how far it has compacted, so its batches could restore deleted records.
+ * That risk is not worth taking for a gap that this log's own cleaner explains. */
+static bool is_unfit_for_gap(const struct repair *repair,
+                             const struct fetch_response_partition *part)
+{
+    const struct log *log = repair->replica->log;
+    const struct log_damage *range = log_damage_from(log, repair->offset);
+    return part->error_code == KAFKA_NONE && part->clean_offset == 0 && range != NULL &&
+           log_damage_is_unconfirmed(range) && range->next_offset <= log_clean_offset(log);
+}
+
+/* Notes why a replica has returned no records. */
+static void note_refusal(struct repair *repair, const struct fetch_response_partition *part)
+{
+    if (part->error_code == KAFKA_CORRUPT_MESSAGE ||
+        part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
+        note_reason(repair, true,
+                    part->error_code == KAFKA_CORRUPT_MESSAGE
+                        ? "its copy is damaged too"
+                        : "its log does not contain the offset");
+        repair->is_stored_elsewhere |= part->error_code == KAFKA_CORRUPT_MESSAGE;
+        if (part->damage_end_offset > repair->offset &&
+            part->damage_end_offset < repair->resume_at) {
+            repair->resume_at = part->damage_end_offset;
+        }
+    } else {
+        note_reason(repair, false,
+                    part->error_code != KAFKA_NONE ? kafka_error_name(part->error_code)
+                                                   : "it returned no records");
+    }
+}
+
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct repair *repair = CONTAINER_OF(call, struct repair, call);
@@ -322,6 +382,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         note_reason(repair, false,
                     result->error != ERR_NONE ? result->error_message
                                               : kafka_error_name(response->error_code));
+    } else if (is_unfit_for_gap(repair, part)) {
+        note_reason(repair, true, "it does not report how far it has compacted");
     } else if (part->error_code == KAFKA_NONE &&
                !log_may_mix_batches(repair->replica->log, repair->offset, part->clean_offset,
                                     part->removed_offset)) {
@@ -350,21 +412,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                   : log_repair_exactly)(repair->replica->log, repair->offset, part->records.data,
                                         size_before_divergence(repair, part), on_repaired, repair);
         return;
-    } else if (part->error_code == KAFKA_CORRUPT_MESSAGE ||
-               part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
-        note_reason(repair, true,
-                    part->error_code == KAFKA_CORRUPT_MESSAGE
-                        ? "its copy is damaged too"
-                        : "its log does not contain the offset");
-        repair->is_stored_elsewhere |= part->error_code == KAFKA_CORRUPT_MESSAGE;
-        if (part->damage_end_offset > repair->offset &&
-            part->damage_end_offset < repair->resume_at) {
-            repair->resume_at = part->damage_end_offset;
-        }
     } else {
-        note_reason(repair, false,
-                    part->error_code != KAFKA_NONE ? kafka_error_name(part->error_code)
-                                                   : "it returned no records");
+        note_refusal(repair, part);
     }
     ask_next_source(repair);
 }

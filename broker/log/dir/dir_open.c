@@ -123,6 +123,9 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     int32_t partition = 0;
     size_t length = strlen(name);
     struct uuid unknown_id = uuid_zero();
+    if (journal_is_set_aside(name)) {
+        snprintf(t->replay.set_aside_name, sizeof t->replay.set_aside_name, "%s", name);
+    }
     if (!is_dir || length >= LOG_NAME_MAX || remnants_add(&t->remnants, name, &unknown_id)) {
         return;
     }
@@ -347,6 +350,7 @@ static enum err restore_recovery_points(struct open_task *t, struct env_fs *fs)
 static enum err replay_journal(struct open_task *t, struct env_fs *fs)
 {
     t->replay.dir_path = t->task.path;
+    t->replay.follows_clean_shutdown = t->found.clean_shutdown;
     t->replay.recovery_points = &t->checkpoints[1];
     t->replay.lock = dir_prefers_sync_all(t->task.dir, t->entry_count) ? t->lock : NULL;
     return journal_replay_run(&t->replay, fs, &t->task.text);

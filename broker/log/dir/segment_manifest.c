@@ -2,6 +2,7 @@
  * shutdown to speed up the next start. */
 #include "broker/log/dir/segment_manifest.h"
 
+#include "broker/log/repair/damage_list.h"
 #include "common/base/crc32c.h"
 
 /* TAIL_BYTES is the length of the manifest's last line: "crc ", 8 hex digits and a newline. */
@@ -11,6 +12,9 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
 {
     ASSERT(log->activity->closing.state == CLOSING_FLUSHED);
     dir_entry_clear_manifest(entry);
+    if (damage_has_unconfirmed_gap(log)) {
+        return;
+    }
     int64_t producers = (int64_t)(producers_count(log->producers) + log->producers->aborted.count);
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];

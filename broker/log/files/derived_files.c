@@ -133,7 +133,7 @@ static void submit_write(struct log *log, struct segment *segment, struct scan_t
     static const struct task_ops task_ops = {write_run, write_finished, write_release};
     struct write_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->base_offset = segment->base_offset;
-    if (scan->needs_gap_index) {
+    if (scan->needs_gap_index && !damage_has_unconfirmed_gap(log)) {
         t->size = segment->size;
         t->next_base_offset =
             log->segments[log_segment_by_base(log, t->base_offset) + 1]->base_offset;

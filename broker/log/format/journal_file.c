@@ -31,6 +31,12 @@ enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uin
     return e == ERR_NOT_FOUND ? ERR_STALE : e;
 }
 
+bool journal_is_set_aside(const char *name)
+{
+    return strncmp(name, JOURNAL_FILE, strlen(JOURNAL_FILE)) == 0 &&
+           strcmp(strrchr(name, '.'), JOURNAL_UNREPLAYED_SUFFIX) == 0;
+}
+
 /* Returns the position after the number. */
 static uint8_t *put(uint8_t *at, int64_t value, size_t size)
 {

@@ -7,6 +7,8 @@
 
 #define JOURNAL_FILE        ".barnabas-journal"
 #define JOURNAL_STAGED_FILE JOURNAL_FILE ".new"
+/* Ends the name of a journal that was set aside, because it could not be replayed completely. */
+#define JOURNAL_UNREPLAYED_SUFFIX ".unreplayed"
 
 enum {
     JOURNAL_HEADER_COPIES = 2,
@@ -42,6 +44,9 @@ char *journal_marker_path(const char *partition_path, uint32_t marker);
 /* Returns ERR_STALE if that file is missing. Worker threads only. */
 enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
                               struct err_text *text);
+
+/* Returns true if `name` is that of a journal that was set aside. */
+bool journal_is_set_aside(const char *name);
 
 void journal_header_format(const struct journal_header *header, uint8_t block[ENV_BLOCK_BYTES]);
 /* Appends an entry's header to a commit, which starts out empty. The caller then appends the

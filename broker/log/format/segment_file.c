@@ -66,7 +66,7 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
         if (e == ERR_NONE) {
             segment_summary_append(summary, &found.batch, options->index_interval_bytes);
             if (options->on_batch != NULL) {
-                options->on_batch(options->ctx, &found.batch);
+                options->on_batch(options->ctx, &found);
             }
         } else if (e == ERR_CORRUPT && options->on_damage != NULL &&
                    options->on_damage(options->ctx, &checker, text)) {

@@ -29,7 +29,7 @@ struct segment_scan_options {
     int32_t index_interval_bytes;
     bool stops; /* The scan ends before the first batch that reaches stop_offset. */
     int64_t stop_offset;
-    void (*on_batch)(void *ctx, const struct batch *batch); /* may be NULL */
+    void (*on_batch)(void *ctx, const struct scanned_batch *found); /* may be NULL */
     /* Returns true if the scan continues after checker->damage, whose next_offset it may lower. If
      * this is NULL, the scan ends at any damage. */
     bool (*on_damage)(void *ctx, struct segment_checker *checker, const struct err_text *cause);

@@ -5,16 +5,21 @@
  * written too, because they may exist only in the page cache.
  *
  * Failure modes: entries are never written over files that something else has changed. The marker
- * file shows whether a broker has loaded the partition since, or its directory was replaced. Files
- * can also be restored one by one, so an entry is skipped as well if it is below the recovery
- * point, or would overwrite other intact batches. A damaged commit or a cut segment leaves a hole,
- * which recovery lists as damage, because the entries after it become commit points. */
+ * file shows that no broker has loaded the partition since, and that its directory was not
+ * replaced. A cleanup job can remove the marker too, so without it the entries are still applied if
+ * they continue the same topic's log exactly. Files can also be restored one by one, so an entry is
+ * skipped if it is below the recovery point, or would overwrite other intact batches. A damaged
+ * commit or a cut segment leaves a hole, which recovery lists as damage, because the entries after
+ * it become commit points. A journal that was not replayed completely is set aside. */
 #include "broker/log/journal/journal_replay.h"
 
 #include "broker/log/dir/durability_marker.h"
+#include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/checked_file.h"
 #include "broker/log/format/commit_point.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_file.h"
+#include "common/base/crc32c.h"
 
 enum { UNREADABLE_MAX_BLOCKS = 64 };
 
@@ -141,13 +146,108 @@ static enum err write_entries(struct journal_replay *replay, struct segment_entr
     return e;
 }
 
-static enum err replay_segment(struct journal_replay *replay, struct segment_entries entries,
-                               struct env_fs *fs, struct err_text *text)
+/* Returns true if the partition still has the topic id that it had when the entry was written. */
+static bool has_same_topic_id(const struct commit_points *points, const struct journal_entry *entry,
+                              struct env_fs *fs, const char *log_path)
+{
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(log_path, PARTITION_METADATA_FILE);
+    enum checked_state state = CHECKED_ABSENT;
+    struct uuid topic_id = uuid_zero();
+    uint32_t name_crc = commit_point_of(entry->partition, 0, 0, NULL).name_crc;
+    return checked_file_read(fs, path, &content, &state, NULL) == ERR_NONE && content.size > 0 &&
+           partition_metadata_parse(content.data, content.size, &topic_id, NULL) == ERR_NONE &&
+           ARRAY_ANY(point, points->items, points->count,
+                     point->name_crc == name_crc && point->marker == entry->marker &&
+                         uuid_equal(&point->topic_id, &topic_id));
+}
+
+static bool has_later_segment(struct segment_entries entries, struct env_fs *fs,
+                              const char *log_path)
+{
+    struct offset_list bases = {0};
+    bool has_later =
+        segment_list_offsets(fs, log_path, SEGMENT_RECORDS, &bases, NULL) != ERR_NONE ||
+        ARRAY_ANY(base, bases.items, bases.count,
+                  *base > entries.first->base_offset && *base < entries.end[-1].end_offset);
+    mem_free(bases.items);
+    return has_later;
+}
+
+static void note_epoch(void *epoch, const struct scanned_batch *found)
+{
+    *(int32_t *)epoch = found->batch.partition_leader_epoch;
+}
+
+/* Returns true if the intact batches of the file end where a batch of the entries begins, in
+ * position, offset and leader epoch. */
+static bool continues_segment(struct segment_entries entries, struct env_fs *fs,
+                              struct env_file *file)
+{
+    int64_t size = 0;
+    int32_t epoch = -1;
+    struct batch next;
+    struct segment_summary summary = {0};
+    struct segment_scan_options options = {
+        .context = {.base_offset = entries.first->base_offset, .end_offset = INT64_MAX},
+        .index_interval_bytes = INT32_MAX,
+        .on_batch = note_epoch,
+        .ctx = &epoch};
+    enum err e = env_fs_size(fs, file, &size, NULL);
+    e = e == ERR_NONE ? segment_scan(fs, file, size, &options, &summary, NULL) : e;
+    index_free(&summary.index);
+    const struct journal_entry *entry = ARRAY_FIND(
+        item, entries.first, (size_t)(entries.end - entries.first),
+        item->position <= summary.size && summary.size < item->position + (int64_t)item->size);
+    size_t at = entry != NULL ? (size_t)(summary.size - entry->position) : 0;
+    return (e == ERR_NONE || e == ERR_CORRUPT) && entry != NULL &&
+           batch_parse(entry->data + at, entry->size - at, &next, NULL) == ERR_NONE &&
+           next.base_offset >= summary.end_offset && next.partition_leader_epoch >= epoch;
+}
+
+static bool has_all_entries(struct segment_entries entries, struct env_fs *fs,
+                            struct env_file *file)
+{
+    for (const struct journal_entry *entry = entries.first; entry < entries.end; entry++) {
+        size_t got = 0;
+        AUTO_FREE uint8_t *stored = mem_alloc(entry->size);
+        if (env_fs_read(fs, file, stored, entry->size, entry->position, &got, NULL) != ERR_NONE ||
+            got != entry->size || memcmp(stored, entry->data, got) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Decides about entries whose marker file is missing. If another broker has run but left the log as
+ * it was, they only restore records that it could have found in the page cache. */
+static bool applies_without_marker(const struct journal_replay *replay,
+                                   const struct commit_points *points,
+                                   struct segment_entries entries, struct env_fs *fs,
+                                   const char *log_path)
+{
+    LOCAL_FILE(file);
+    if (segment_open_file(fs, log_path, entries.first->base_offset, ".log", ENV_OPEN_READ, &file,
+                          NULL) != ERR_NONE) {
+        return false;
+    }
+    return has_all_entries(entries, fs, file) ||
+           (!replay->follows_clean_shutdown &&
+            has_same_topic_id(points, entries.first, fs, log_path) &&
+            !has_later_segment(entries, fs, log_path) && continues_segment(entries, fs, file));
+}
+
+static enum err replay_segment(struct journal_replay *replay, const struct commit_points *points,
+                               struct segment_entries entries, struct env_fs *fs,
+                               struct err_text *text)
 {
     const struct journal_entry *first = entries.first;
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
     enum err e = journal_check_marker(fs, path, first->marker, text);
+    if (e == ERR_STALE && applies_without_marker(replay, points, entries, fs, path)) {
+        e = ERR_NONE;
+    }
     if (e == ERR_NONE) {
         e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
     }
@@ -179,13 +279,15 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     const struct journal_entry *end = content->entries + content->count;
     struct segment_entries entries = {content->entries, content->entries};
     struct commit_points points = {0};
+    struct commit_points saved = {0};
     enum err e = ERR_NONE;
+    commit_points_read(&saved, fs, replay->dir_path);
     for (; e == ERR_NONE && entries.first < end; entries.first = entries.end) {
         while (entries.end < end && compare_segments(entries.first, entries.end) == 0) {
             entries.end++;
         }
         size_t skipped = replay->skipped_segments;
-        e = replay_segment(replay, entries, fs, text);
+        e = replay_segment(replay, &saved, entries, fs, text);
         if (replay->skipped_segments == skipped) {
             const struct journal_entry *last = entries.end - 1;
             *MEM_PUSH(points.items, points.count, points.capacity) =
@@ -201,6 +303,7 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
         e = commit_points_append(&points, fs, replay->dir_path, text);
     }
     mem_free(points.items);
+    mem_free(saved.items);
     return e;
 }
 
@@ -237,18 +340,22 @@ static enum err read_by_block(struct journal_replay *replay, struct env_fs *fs, 
 }
 
 static enum err replay_and_remove(struct journal_replay *replay, struct env_fs *fs,
-                                  struct journal_content *content, const char *path,
-                                  struct err_text *text)
+                                  const struct bytes *file, struct journal_content *content,
+                                  const char *path, struct err_text *text)
 {
     if (content->count > 0) {
         RETURN_IF_ERROR(replay_content(replay, content, fs, text));
     }
     if (!is_complete(replay)) {
-        /* The journal is the only evidence of the loss, and the broker may stop again before it has
-         * told the controller. */
+        /* The broker may stop again before it has told the controller. */
         RETURN_IF_ERROR(durability_marker_remove(fs, replay->dir_path, text));
+        snprintf(replay->set_aside_name, sizeof replay->set_aside_name,
+                 JOURNAL_FILE "-%08x" JOURNAL_UNREPLAYED_SUFFIX, crc32c(file->data, file->size));
+        AUTO_FREE char *kept = path_join(replay->dir_path, replay->set_aside_name);
+        RETURN_IF_ERROR(env_fs_rename(fs, path, kept, text));
+    } else {
+        RETURN_IF_ERROR(file_remove(fs, path, text));
     }
-    RETURN_IF_ERROR(file_remove(fs, path, text));
     return env_fs_sync_dir(fs, replay->dir_path, text);
 }
 
@@ -267,7 +374,7 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
     }
     replay->damaged = replay->damaged || content.damaged;
     if (e == ERR_NONE) {
-        e = replay_and_remove(replay, fs, &content, path, text);
+        e = replay_and_remove(replay, fs, &file, &content, path, text);
     }
     if (e != ERR_NONE) {
         err_wrap(text, "cannot replay " JOURNAL_FILE "; correct the cause, or remove it and "
@@ -299,6 +406,12 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
                     "their files were replaced. Records from the last seconds before the crash may "
                     "be missing; they are copied from other replicas where those exist",
                     replay->dir_path, replay->skipped_segments, replay->skipped_partition);
+    }
+    if (replay->set_aside_name[0] != '\0') {
+        logger_warn(logger,
+                    "%s/%s is a write-ahead journal that was not replayed completely. Read its "
+                    "records with barnabasd dump-log, and then remove the file",
+                    replay->dir_path, replay->set_aside_name);
     }
     return is_complete(replay);
 }

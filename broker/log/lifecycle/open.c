@@ -3,7 +3,7 @@
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/files/derived_files.h"
-#include "broker/log/lifecycle/load.h"
+#include "broker/log/load/load.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
  * keep the holes if there were one for every partition at once. */
@@ -72,6 +72,7 @@ static void end_opening(struct log *log)
 
 static void apply_load(struct log *log, struct load *load)
 {
+    struct log_facts *facts = &load->facts;
     for (size_t i = 0; i < load->segment_count; i++) {
         struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
         segment->exists = true;
@@ -87,22 +88,22 @@ static void apply_load(struct log *log, struct load *load)
     log->start = load->opened.start_offset;
     log->durable_start = log->start;
     log->local_start = load->local_start_offset;
-    log->saved_local_start = load->found_local_start_file ? load->saved_local_start : -1;
+    log->saved_local_start = load->fresh ? -1 : facts->files.local_start;
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;
-    log->journal_marker = load->commit.marker;
-    log->epochs = load->epochs;
-    load->epochs = (struct epochs){0};
+    log->journal_marker = facts->checkpoints.commit.marker;
+    log->epochs = facts->epochs;
+    facts->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;
-    log->epoch_file.is_new = load->lacks_id_copy;
-    log->epoch_file.is_deferred = load->lacks_epoch_file && load->rebuilt.count == 0;
+    log->epoch_file.is_new = load->id_file.lacks_copy;
+    log->epoch_file.is_deferred = facts->epoch_file.is_deferred && load->rebuilt.count == 0;
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
     /* Unlike in Kafka, the local log start offset is no lower bound: the segments below it may have
      * been lost before they were committed. */
-    int64_t high_watermark = load->high_watermark > log->start ? load->high_watermark : log->start;
+    int64_t high_watermark = MAX(facts->checkpoints.high_watermark, log->start);
     log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->recovered_high_watermark;
     producers_on_high_watermark(log_edit_producers(log), log->high_watermark);
@@ -113,7 +114,7 @@ static void apply_load(struct log *log, struct load *load)
     }
     log->entry->topic_id = log->topic_id;
     removal_init(log, &load->removal);
-    if (load->found_set_aside) {
+    if (facts->files.has_set_aside) {
         set_aside_on_added(log);
     }
     if (log_first_unflushed(log) + 1 < log->segment_count) {
@@ -135,6 +136,33 @@ static void report_opened(struct log *log, const struct log_open_result *opened)
     struct log_opening opening = *log->opening;
     end_opening(log);
     opening.done(log->owner.ctx, log, opened); /* This may free the log. */
+}
+
+/* Logs the verdicts that the list of damage does not cover. */
+static void report_verdicts(struct log *log, const struct load *load)
+{
+    FOR_EACH(range, load->plan.ranges, load->plan.count) {
+        if (range->action == ACTION_SET_ASIDE) {
+            log_report(log, LOGGER_WARN,
+                       "%s ends at offset %" PRId64 ", and no file shows whether the records after "
+                       "the flaw there were acknowledged. They are copied from other replicas "
+                       "where those exist. %s/*" DISCARDED_SUFFIX " %s",
+                       log->name, range->first_offset, log->path,
+                       load->lacked_space_to_keep ? "lacks some of them, because the disk is full"
+                                                  : "keeps them for log.set.aside.retention.ms");
+        } else if (range->action == ACTION_REPORT && range->next_offset == INT64_MAX) {
+            log_report(log, LOGGER_WARN,
+                       "%s ends at offset %" PRId64 ", and no checkpoint confirms that. Any later "
+                       "records are copied from other replicas where those exist",
+                       log->name, range->first_offset);
+        } else if (range->action == ACTION_REPORT) {
+            log_report(log, LOGGER_WARN,
+                       "%s opens without the offsets %" PRId64 " to %" PRId64
+                       "; %s. If they are needed, restore their segment files",
+                       log->name, range->first_offset, range->next_offset - 1,
+                       judge_explain(range));
+        }
+    }
 }
 
 static void load_finished(struct task *task)
@@ -175,9 +203,9 @@ static void load_finished(struct task *task)
     if (log->epoch_file.is_new || log_has_unsaved_epoch(log, log->written)) {
         epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }
-    log->entry->clean =
-        load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
-    if (log->assigned > load->saved_epochs_end) {
+    log->entry->clean = load->facts.checkpoints.is_clean && load->opened.truncated_bytes == 0 &&
+                        load->opened.recovered_bytes == 0;
+    if (log->assigned > load->facts.saved_epochs_end) {
         group_commit_renew_point(log);
     }
     log_report_rebuilt_files(log, &load->rebuilt);
@@ -194,6 +222,7 @@ static void load_finished(struct task *task)
                    log->name, load->opened.truncated_bytes, log->assigned,
                    load->opened.recovered_bytes);
     }
+    report_verdicts(log, load);
     report_opened(log, &load->opened);
 }
 
@@ -235,40 +264,47 @@ void log_deliver_events(struct env_post *post)
 static void copy_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
+    struct log_traits *traits = &load->facts.traits;
+    struct log_checkpoints *points = &load->facts.checkpoints;
     load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
     load->counted = log->opening->counted;
-    load->clean = entry->clean;
-    load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
-    load->is_synced = entry->is_synced && !load->is_metadata_log;
+    points->is_clean = entry->clean;
+    traits->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
+    load->is_synced = entry->is_synced && !traits->is_metadata_log;
     entry->is_synced = false;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;
-    load->manifest_count = entry->manifest_count;
+    points->manifest = entry->manifest;
+    points->manifest_count = entry->manifest_count;
     entry->manifest = NULL;
     dir_entry_clear_manifest(entry);
     /* A log that was ever compacted may have offset gaps. */
-    load->compacted = log->config->compacted || entry->first_dirty_offset >= 0;
-    if (!load->fresh && !load->clean) {
-        load->commit = dir_commits_recovered(log->dir, entry);
+    traits->is_compacted = log->config->compacted || entry->first_dirty_offset >= 0;
+    if (!load->fresh && !points->is_clean) {
+        points->commit = dir_commits_recovered(log->dir, entry);
     }
-    load->recovery_point = entry->recovery_point;
-    load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
-    load->start_offset = entry->start < 0 ? 0 : entry->start;
+    points->recovery_point = entry->recovery_point;
+    points->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
+    points->start_offset = entry->start < 0 ? 0 : entry->start;
 }
 
 static struct load *load_new(struct log *log)
 {
     static const struct task_ops task_ops = {load_run, load_finished, load_release};
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
-    load->topic_id = log->topic_id;
-    load->is_only_compacted = log->config->compacted && !log->config->cleanup_delete;
-    load->tiered = log->config->tiered;
-    load->may_lack_start = log->config->tiered || log->config->remote_delete_on_disable;
-    load->verify = log->config->verify;
-    load->needs_topic_id = log->config->needs_topic_id;
-    load->epoch_limit = log->config->epoch_limit;
-    load->keeps_damage = log->owner.events->damaged != NULL;
-    load->index_interval_bytes = log->config->index_interval_bytes;
+    const struct log_config *config = log->config;
+    load->id_file.topic_id = log->topic_id;
+    load->id_file.is_required = config->needs_topic_id;
+    load->verify = config->verify;
+    load->now_ms = env_wall_ms(log->env);
+    load->facts.traits =
+        (struct log_traits){.is_only_compacted = config->compacted && !config->cleanup_delete,
+                            .is_tiered = config->tiered,
+                            .may_lack_start = config->tiered || config->remote_delete_on_disable,
+                            .keeps_damage = log->owner.events->damaged != NULL,
+                            .sets_aside = config->set_aside_retention_ms > 0,
+                            .epoch_limit = config->epoch_limit,
+                            .index_interval_bytes = config->index_interval_bytes};
     return load;
 }
 

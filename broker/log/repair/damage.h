@@ -35,6 +35,13 @@ struct log_damage {
     enum log_damage_state state;
 };
 
+/* Returns true if the range is only a gap between two segments, which no file explains. Compaction
+ * may have removed its records, or a segment may be missing. Another replica settles that. */
+static inline bool log_damage_is_unconfirmed(const struct log_damage *range)
+{
+    return range->size == 0;
+}
+
 /* Returns the last stable offset that clients are told. Damage can lower log_last_stable_offset(),
  * which limits reads, but the transactions below its earlier value have still ended (KIP-98). */
 int64_t log_reported_stable_offset(const struct log *log, int64_t high_watermark);
@@ -55,6 +62,8 @@ bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epo
 bool log_has_deleted_damage(const struct log *log);
 /* Sets the state of the range that contains `offset`, if there is one. */
 void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state);
+/* Takes the unconfirmed range that contains `offset` for the result of compaction. */
+void log_damage_accept_gap(struct log *log, int64_t offset);
 
 /* Totals of a log directory since the broker started. */
 struct log_damage_stats {

@@ -14,7 +14,7 @@ enum { PRODUCER_RETRY_MS = 300000 };
 void damage_findings_add(struct damage_findings *findings, int64_t segment_base_offset,
                          const struct damaged_range *range, const struct err_text *cause)
 {
-    ASSERT(range->first_offset >= segment_base_offset && range->size > 0);
+    ASSERT(range->first_offset >= segment_base_offset && range->size >= 0);
     if (findings->cause == NULL) {
         findings->cause = mem_alloc(sizeof *findings->cause);
         *findings->cause = *cause;
@@ -287,6 +287,13 @@ static void splice_entries(struct damage_list *list, size_t index, size_t remove
 static void describe_range(const struct log *log, const struct log_damage *range,
                            struct err_text *text)
 {
+    if (log_damage_is_unconfirmed(range)) {
+        err_set(text,
+                "%s has no records with the offsets %" PRId64 " to %" PRId64
+                ", and no file shows that compaction removed them",
+                log->path, range->first_offset, range->next_offset - 1);
+        return;
+    }
     if (range->missing) {
         err_set(text,
                 "the segment files of %s with the offsets %" PRId64 " to %" PRId64
@@ -332,7 +339,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
         log_segment_by_base(log, entry.range.next_offset) < log->segment_count;
     entry.range.found_ms = env_wall_ms(log->env);
     splice_entries(damage_list_of(log), index_from(log, entry.range.first_offset), 0, &entry, 1);
-    log->dir->damage_stats.found++;
+    log->dir->damage_stats.found += !log_damage_is_unconfirmed(&entry.range);
     /* Nothing else in this segment may be served without a check either. */
     size_t at = log_segment_index(log, entry.range.first_offset);
     ASSERT(at < log->segment_count);
@@ -352,7 +359,8 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
             continue;
         }
         describe_range(log, &findings->entries[i].range, &description);
-        bool has_cause = i == 0 && !findings->entries[i].range.missing;
+        bool is_unconfirmed = log_damage_is_unconfirmed(&findings->entries[i].range);
+        bool has_cause = i == 0 && !findings->entries[i].range.missing && !is_unconfirmed;
         err_set(text, "%s%s%s", description.text, has_cause ? "; " : "",
                 has_cause ? findings->cause->text : "");
         if (log->owner.events->damaged == NULL) {
@@ -364,8 +372,9 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
         }
         add_entry(log, &findings->entries[i]);
         if (++added <= LOGGED_RANGES_MAX) {
-            log_report(log, LOGGER_WARN, "%s. The other offsets stay available. Check the disk",
-                       text->text);
+            log_report(log, is_unconfirmed ? LOGGER_INFO : LOGGER_WARN, "%s. %s", text->text,
+                       is_unconfirmed ? "Asking the other replicas"
+                                      : "The other offsets stay available. Check the disk");
         }
     }
     return ERR_NONE;
@@ -434,6 +443,19 @@ void damage_list_remove(struct log *log, int64_t from, int64_t to)
     damage_schedule(log);
 }
 
+void log_damage_accept_gap(struct log *log, int64_t offset)
+{
+    const struct damage_entry *entry = damage_list_find(log, offset);
+    ASSERT(entry != NULL && log_damage_is_unconfirmed(&entry->range));
+    damage_list_remove(log, entry->range.first_offset, entry->range.next_offset);
+}
+
+bool damage_has_unconfirmed_gap(const struct log *log)
+{
+    return log->damage != NULL && ARRAY_ANY(entry, log->damage->entries, log->damage->count,
+                                            log_damage_is_unconfirmed(&entry->range));
+}
+
 struct marker_task {
     struct task task;
     int64_t base_offset;
@@ -467,7 +489,7 @@ void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state
     if (entry == NULL || entry->range.state == state) {
         return;
     }
-    if (entry->range.state == LOG_DAMAGE_REPAIRING &&
+    if (entry->range.state == LOG_DAMAGE_REPAIRING && !log_damage_is_unconfirmed(&entry->range) &&
         arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
         struct marker_task *task = task_new(sizeof *task, log->dir, log, &marker_ops);
         task->base_offset = entry->range.segment_base_offset;

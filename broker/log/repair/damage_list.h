@@ -78,6 +78,9 @@ void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_of
 /* Removes the ranges that lie within the offsets [from, to). A range that begins below `from` and
  * ends within them is shortened. */
 void damage_list_remove(struct log *log, int64_t from, int64_t to);
+/* While this is true, no gap index or manifest may be built from the segments, because either would
+ * vouch for the gap. */
+bool damage_has_unconfirmed_gap(const struct log *log);
 /* Returns the error for a read that begins inside the range. */
 enum err damage_read_error(const struct log *log, const struct log_damage *range,
                            struct err_text *text);

@@ -91,7 +91,7 @@ bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct by
                           log_queue(log, LOG_QUEUE_BULK));
 }
 
-/* The placeholder is that of lifecycle/missing_segments.c. The later snapshots stay, in case no
+/* The placeholder is that of load/load_apply.c. The later snapshots stay, in case no
  * replica has the records. An invalid checksum makes the next rebuild look for their aborted
  * transactions. */
 static void placeholder_run(struct task *task, struct env_fs *fs)

@@ -171,6 +171,13 @@ static void report_result(struct log *log, const struct repair_task *t)
                    range->first_offset);
         return;
     }
+    if (log_damage_is_unconfirmed(range) && t->patch.batches.size == 0) {
+        log_report(log, LOGGER_INFO,
+                   "another replica confirms that compaction removed the offsets %" PRId64
+                   " to %" PRId64 " of %s",
+                   range->first_offset, range->next_offset - 1, log->name);
+        return;
+    }
     stats->repaired_bytes += (int64_t)t->patch.batches.size;
     stats->repaired += t->placement.rest_count == 0;
     log_report(log, t->placement.rest_count == 0 ? LOGGER_INFO : LOGGER_DEBUG,
@@ -283,6 +290,13 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
     arbiter_submit(&t->task, t->access, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
+/* Returns true if the patch ends a range whose batches the segment's indexes lack. */
+static bool completes_indexes(const struct repair_task *t)
+{
+    bool only_confirms_gap = t->entry.range.size == 0 && t->patch.batches.size == 0;
+    return t->entry.unindexed && t->placement.rest_count == 0 && !only_confirms_gap;
+}
+
 /* Decides how to write the patch. Returns ERR_BUSY if the repair has to wait. */
 static enum err plan_write(struct log *log, struct repair_task *t, struct segment *segment)
 {
@@ -294,8 +308,7 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
                         "broker and back",
                         segment->base_offset, log->name);
     }
-    t->reindexes = !t->placement.in_place || t->source == SOURCE_SKIP ||
-                   (t->entry.unindexed && t->placement.rest_count == 0);
+    t->reindexes = !t->placement.in_place || t->source == SOURCE_SKIP || completes_indexes(t);
     bool may_revive =
         t->source == SOURCE_REPLICA &&
         (log->config->compacted || log->entry->first_dirty_offset >= 0) &&
@@ -406,7 +419,7 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
     const struct damage_entry *entry = NULL;
     struct repair_task *t = start_from_records(log, offset, records, size, done, ctx, &entry);
     /* After a restart, a file's last batch is the only record of where the segment ends. */
-    if (t != NULL &&
+    if (t != NULL && (t->patch.batches.size > 0 || !log_damage_is_unconfirmed(&entry->range)) &&
         entry->range.position + entry->range.size == segment_of(log, &entry->range)->size) {
         patch_add_empty_batches(&t->patch, &log->epochs);
     }

@@ -10,30 +10,10 @@
 
 enum { COPY_BYTES = 1 << 20 };
 
-bool set_aside_parse_name(const char *name, struct set_aside_file *file)
-{
-    int64_t *fields[] = {&file->first_offset, &file->removed_from, &file->created_ms,
-                         &file->largest_timestamp_ms};
-    *file = (struct set_aside_file){-1, -1, -1, -1};
-    if (segment_name_parse(name, SKIPPED_SUFFIX, &file->first_offset)) {
-        file->removed_from = file->first_offset;
-        return true;
-    }
-    for (int i = 0; i < 4; i++) {
-        size_t digits = strspn(name, "0123456789");
-        if (digits == 0 || (i < 3 && name[digits] != '-')) {
-            return false;
-        }
-        *fields[i] = strtoll(name, NULL, 10);
-        name += digits + (i < 3);
-    }
-    return strcmp(name, DISCARDED_SUFFIX) == 0;
-}
-
 static void add_name(void *ctx, const char *name, bool is_dir)
 {
     struct set_aside_file file;
-    if (!is_dir && set_aside_parse_name(name, &file)) {
+    if (!is_dir && set_aside_name_parse(name, &file)) {
         bytes_append(ctx, name, strlen(name) + 1);
     }
 }
@@ -124,7 +104,7 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
     struct set_aside_file file;
     AUTO_FREE char *path = path_join(t->task.path, name);
     enum err e = ERR_NONE;
-    (void)set_aside_parse_name(name, &file);
+    (void)set_aside_name_parse(name, &file);
     if (file.created_ms < 0) {
         struct env_file *opened = NULL;
         e = env_fs_open(fs, path, ENV_OPEN_READ, &opened, &t->task.text);

@@ -6,9 +6,7 @@
 #pragma once
 
 #include "broker/env/env.h"
-
-#define SKIPPED_SUFFIX   ".skipped"
-#define DISCARDED_SUFFIX ".discarded"
+#include "broker/log/format/set_aside_name.h"
 
 struct log;
 
@@ -19,17 +17,6 @@ struct log_set_aside {
     bool running;   /* A job is removing the expired files. */
 };
 
-/* What a file's name tells. Times are Unix times, or -1 if only the file's modification time is
- * known. */
-struct set_aside_file {
-    int64_t first_offset;
-    int64_t removed_from; /* the first offset that the truncation or skip removed from the log */
-    int64_t created_ms;
-    int64_t largest_timestamp_ms;
-};
-
-/* Returns false if `name` is not that of a file that was set aside. */
-bool set_aside_parse_name(const char *name, struct set_aside_file *file);
 /* Records that the log has gained files. Event-loop thread only. */
 void set_aside_on_added(struct log *log);
 /* Starts a job that removes the expired files, if the log has any files. Event-loop thread only. */

@@ -1,7 +1,7 @@
 #include "broker/log/write/metadata_headers.h"
 
 #include "broker/log/format/batch_scanner.h"
-#include "broker/log/format/segment_checker.h"
+#include "broker/log/format/segment_file.h"
 
 bool metadata_header_has_intact_epoch(const struct batch *batch)
 {
@@ -9,9 +9,14 @@ bool metadata_header_has_intact_epoch(const struct batch *batch)
            batch->base_sequence == batch->partition_leader_epoch;
 }
 
-enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int64_t base_offset,
-                                  int64_t size, int64_t *restored, struct err_text *text)
+enum err metadata_headers_check(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                                bool restores, int64_t *count, struct err_text *text)
 {
+    LOCAL_FILE(file);
+    int64_t size = 0;
+    RETURN_IF_ERROR(
+        segment_open_file(fs, log_path, base_offset, ".log", ENV_OPEN_WRITE, &file, text));
+    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
     struct segment_context context = {
         .base_offset = base_offset, .end_offset = INT64_MAX, .ignores_epochs = true};
     struct segment_checker checker;
@@ -27,7 +32,8 @@ enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int6
         uint64_t flipped = (uint64_t)(found.batch.base_offset ^ expected);
         bool wrong_offset = flipped != 0 && (flipped & (flipped - 1)) == 0;
         bool wrong_epoch = !metadata_header_has_intact_epoch(&found.batch);
-        if (wrong_offset || wrong_epoch) {
+        *count += wrong_offset || wrong_epoch;
+        if (restores && (wrong_offset || wrong_epoch)) {
             uint8_t header[BATCH_HEADER_BYTES];
             struct env_iov iov = {header, sizeof header};
             memcpy(header, found.bytes, sizeof header);
@@ -36,7 +42,6 @@ enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int6
                 batch_set_leader_epoch(header, found.batch.base_sequence);
             }
             e = env_fs_write(fs, file, &iov, 1, found.position, text);
-            (*restored)++;
         }
     }
     segment_checker_free(&checker);

@@ -11,8 +11,8 @@
 
 /* Returns false if the batch has a copy of its leader epoch, and the two differ. */
 bool metadata_header_has_intact_epoch(const struct batch *batch);
-/* Corrects the damaged headers that recovery would accept in a segment of `size` bytes, and adds
- * their number to *restored. Does not sync the file. Worker threads only. Returns file system
+/* Adds the number of a segment's damaged headers that recovery would accept to *count, and corrects
+ * them if `restores` is set. Does not sync the file. Worker threads only. Returns file system
  * errors. */
-enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int64_t base_offset,
-                                  int64_t size, int64_t *restored, struct err_text *text);
+enum err metadata_headers_check(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                                bool restores, int64_t *count, struct err_text *text);

@@ -17,6 +17,7 @@ unit_test(test_log_epoch_checkpoint SOURCES test_log_epoch_checkpoint.c keyed_lo
 unit_test(test_log_low_space SOURCES test_log_low_space.c fixture.c USES log simenv env wire base)
 unit_test(test_log_offset_gaps SOURCES test_log_offset_gaps.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_gap_index SOURCES test_log_gap_index.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
+unit_test(test_log_judge SOURCES test_log_judge.c USES log env wire base)
 unit_test(test_log_retention SOURCES test_log_retention.c keyed_log_fixture.c fixture.c USES log simenv env wire base)
 unit_test(test_log_many_partitions SOURCES test_log_many_partitions.c fixture.c file_format_checker.c USES log simenv env wire base)
 unit_test(test_log_corruption SOURCES test_log_corruption.c dir_save_restore.c fixture.c file_format_checker.c

@@ -225,6 +225,84 @@ static void test_missing_or_cut_segment_is_repaired(void **state)
     }
 }
 
+/* Removes every gap index, and with `loses_segment` all files of the second segment. */
+static struct log_fixture *crash_without_gap_indexes(bool loses_segment)
+{
+    struct log_fixture *fx = open_log(loses_segment ? COPIED : COMPACTED);
+    fixture_crash(fx, SIM_POWER);
+    for (int i = 0; i < SEGMENTS; i++) {
+        sim_disk_remove(fx->node, file_of(fx, i, GAP_INDEX_SUFFIX).text);
+    }
+    for (size_t i = 0; loses_segment && i < segment_file_kind_count; i++) {
+        sim_disk_remove(fx->node, file_of(fx, 1, segment_file_kinds[i].suffix).text);
+    }
+    start(fx, POWER_LOSS);
+    return fx;
+}
+
+/* No file tells this loss from compaction, and no restart may settle the doubt. */
+static void test_unexplained_gap_waits_for_a_replica(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = crash_without_gap_indexes(true);
+    for (enum restart how = NO_RESTART; how < RESTARTS; how++) {
+        stop(fx, how);
+        start(fx, how);
+        log_dir_configure_scrubber(fx->dir, &(struct log_scrub_config){1 << 20, 500});
+        assert_true(fixture_run(fx, 5000));
+        assert_true(log_damage_is_unconfirmed(log_damage_at(fx->log, 0)));
+        expect_unreadable(fx, PER_SEGMENT * STRIDE);
+    }
+    assert_true(repair_from_replica(fx, STRIDE) && fixture_run(fx, 2000));
+    stop(fx, POWER_LOSS);
+    start(fx, POWER_LOSS);
+    check_records(fx);
+    fixture_free(fx);
+}
+
+static void test_confirmed_gap_changes_no_segment(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = crash_without_gap_indexes(false);
+    assert_int_equal(log_damage_count(fx->log), 2);
+    log_damage_accept_gap(fx->log, log_damage_at(fx->log, 1)->first_offset);
+    assert_true(repair_from_replica(fx, STRIDE));
+    assert_string_equal(describe_log(fx), CONTENT);
+    assert_int_equal(log_dir_damage_stats(fx->dir).found, 0);
+    stop(fx, CLEAN_RESTART);
+    start(fx, CLEAN_RESTART);
+    assert_string_equal(describe_log(fx), CONTENT);
+    fixture_free(fx);
+}
+
+static void append_discarded(void *out, const char *path, const uint8_t *data, size_t size)
+{
+    if (strstr(path, DISCARDED_SUFFIX) != NULL) {
+        bytes_append(out, data, size);
+    }
+}
+
+/* Without checkpoints and a commit point, the later segments may hold acknowledged records. */
+static void test_segments_after_unexplained_end_are_set_aside(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(COPIED);
+    LOCAL_BYTES(last);
+    assert_true(sim_disk_get(fx->node, file_of(fx, 2, ".log").text, &last));
+    fixture_crash(fx, SIM_POWER);
+    fixture_forget_commits(fx);
+    for (size_t i = 0; i < segment_file_kind_count; i++) {
+        sim_disk_remove(fx->node, file_of(fx, 1, segment_file_kinds[i].suffix).text);
+    }
+    start(fx, POWER_LOSS);
+    assert_string_equal(describe_log(fx), "a0 b8 c16");
+    LOCAL_BYTES(kept);
+    sim_disk_walk(fx->node, "/data/logs/topic-3", append_discarded, &kept);
+    assert_int_equal(kept.size, last.size);
+    assert_memory_equal(kept.data, last.data, last.size);
+    fixture_free(fx);
+}
+
 static void test_only_segment_is_repaired(void **state)
 {
     (void)state;
@@ -410,6 +488,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flipped_base_offset_is_restored),
         cmocka_unit_test(test_missing_or_cut_segment_is_repaired),
+        cmocka_unit_test(test_unexplained_gap_waits_for_a_replica),
+        cmocka_unit_test(test_confirmed_gap_changes_no_segment),
+        cmocka_unit_test(test_segments_after_unexplained_end_are_set_aside),
         cmocka_unit_test(test_only_segment_is_repaired),
         cmocka_unit_test(test_repair_changes_gaps),
         cmocka_unit_test(test_lost_gap_is_forgotten),

@@ -236,17 +236,69 @@ static void expect_unclean_end(struct log_fixture *fx, int64_t end_offset)
     fixture_free(fx);
 }
 
-/* Kafka 4.4.0 removes a partition's .deleted files when it loads the log. */
-static void test_no_replay_after_another_broker(void **state)
+static void count_set_aside(void *count, const char *path, UNUSED const uint8_t *data,
+                            UNUSED size_t size)
 {
-    (void)state;
-    struct log_fixture *fx = open_log(6);
-    char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+    *(int *)count += journal_is_set_aside(strrchr(path, '/') + 1);
+}
+
+static int set_aside_journals(const struct log_fixture *fx)
+{
+    int count = 0;
+    sim_disk_walk(fx->node, DIR, count_set_aside, &count);
+    return count;
+}
+
+static struct log_fixture *lose_records_and_marker(uint64_t seed)
+{
+    struct log_fixture *fx = open_log(seed);
+    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
     assert_string_equal(strrchr(marker, '.'), ".deleted");
     lose_five_records(fx);
     sim_disk_remove(fx->node, marker);
-    mem_free(marker);
-    expect_unclean_end(fx, 1);
+    return fx;
+}
+
+/* In Apache Kafka, files named *.deleted are garbage, so a cleanup job may remove them. */
+static void test_replay_after_cleanup_job(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = lose_records_and_marker(6);
+    reopen(fx);
+    assert_int_equal(log_end(fx->log), 6);
+    assert_true(fixture_check_exact(fx));
+    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+    assert_int_equal(set_aside_journals(fx), 0);
+    fixture_free(fx);
+}
+
+/* Kafka 4.4.0 removes a partition's .deleted files when it loads the log. Each case is one more
+ * trace that it can leave. */
+static void test_no_replay_after_another_broker(void **state)
+{
+    (void)state;
+    static const char clean[] = "{\"version\":0,\"brokerEpoch\":-1}";
+    for (int trace = 0; trace < 4; trace++) {
+        struct log_fixture *fx = lose_records_and_marker(6);
+        if (trace == 0) {
+            sim_disk_put(fx->node, DIR "/" DIR_CLEAN_FILE, clean, strlen(clean));
+        } else if (trace == 1) { /* It has rolled the log. */
+            sim_disk_put(fx->node, PARTITION "/00000000000000000001.log", "", 0);
+        } else if (trace == 2) { /* It has created the topic again, with one record as long. */
+            LOCAL_BYTES(content);
+            fx->topic_id = uuid_from_random(7, 7);
+            partition_metadata_format(&fx->topic_id, &content);
+            sim_disk_put(fx->node, PARTITION "/" PARTITION_METADATA_FILE, content.data,
+                         content.size);
+        } else { /* It has replaced the record with one from a later leader epoch. */
+            assert_true(sim_disk_flip(fx->node, SEGMENT, 14, 1));
+        }
+        reopen(fx);
+        assert_int_equal(log_end(fx->log), 1);
+        assert_int_equal(fx->found.intact_broker_epoch, -1);
+        assert_int_equal(set_aside_journals(fx), 1);
+        fixture_free(fx);
+    }
 }
 
 static void check_damage(const struct log_fixture *fx, int64_t first_offset, int64_t next_offset)
@@ -598,6 +650,7 @@ int main(void)
         cmocka_unit_test(test_clean_close_leaves_no_trace),
         cmocka_unit_test(test_truncated_records_do_not_return),
         cmocka_unit_test(test_replay_survives_power_loss),
+        cmocka_unit_test(test_replay_after_cleanup_job),
         cmocka_unit_test(test_no_replay_after_another_broker),
         cmocka_unit_test(test_older_copy_has_damage),
         cmocka_unit_test(test_loss_after_release_is_damage),

@@ -1,0 +1,210 @@
+/* Lists a partition directory, and reads its leader epochs. */
+#include "broker/log/cleaner/removal_internal.h"
+#include "broker/log/format/journal_file.h"
+#include "broker/log/format/local_start_file.h"
+#include "broker/log/load/survey_indexes.h"
+#include "broker/log/format/set_aside_name.h"
+#include "common/base/crc32c.h"
+
+static const struct listed_kind {
+    const char *suffix;
+    size_t list; /* the position of an offset_list in struct log_files */
+} listed_kinds[] = {
+    {".log", offsetof(struct log_files, segments)},
+    {".index", offsetof(struct log_files, indexes)},
+    {".timeindex", offsetof(struct log_files, time_indexes)},
+    {".snapshot", offsetof(struct log_files, snapshots)},
+    {".txnindex", offsetof(struct log_files, txn_indexes)},
+    {".txnsum", offsetof(struct log_files, txn_sums)},
+    {GAP_INDEX_SUFFIX, offsetof(struct log_files, gap_indexes)},
+    {DAMAGE_MARKER_SUFFIX, offsetof(struct log_files, damage_markers)},
+    {".log.swap", offsetof(struct log_files, swaps)},
+};
+
+static struct offset_list *list_of(struct log_files *files, const struct listed_kind *kind)
+{
+    return (struct offset_list *)(void *)((char *)files + kind->list);
+}
+
+static bool is_temporary(const char *name)
+{
+    static const char *const suffixes[] = {".deleted", ".cleaned", ".tmp", ".swap"};
+    const char *suffix = strrchr(name, '.');
+    return suffix != NULL && suffix != name &&
+           ARRAY_ANY(item, suffixes, ARRAY_LENGTH(suffixes), strcmp(suffix, *item) == 0) &&
+           strcmp(name, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX) != 0 &&
+           strcmp(name, EPOCH_CHECKPOINT_FILE CHECKED_COPY_SUFFIX) != 0;
+}
+
+static void add_name_checksum(void *sum, const char *name, UNUSED bool is_dir)
+{
+    *(uint64_t *)sum += crc32c(name, strlen(name));
+}
+
+uint64_t survey_name_checksum(struct env_fs *fs, const char *path)
+{
+    uint64_t sum = 0;
+    return env_fs_list(fs, path, add_name_checksum, &sum, NULL) == ERR_NONE ? sum : 0;
+}
+
+struct file_listing {
+    struct log_files *files;
+    const char *marker_name;
+    bool has_marker;
+    bool has_local_start;
+};
+
+/* Names arrive in ascending order, and their offsets have a fixed width. */
+static void on_name(void *ctx, const char *name, bool is_dir)
+{
+    struct file_listing *listing = ctx;
+    struct log_files *files = listing->files;
+    int64_t offset = 0;
+    add_name_checksum(&files->name_checksum, name, is_dir);
+    if (is_dir) {
+        return;
+    }
+    const struct listed_kind *kind = ARRAY_FIND(row, listed_kinds, ARRAY_LENGTH(listed_kinds),
+                                                segment_name_parse(name, row->suffix, &offset));
+    if (kind != NULL) {
+        struct offset_list *list = list_of(files, kind);
+        *MEM_PUSH(list->items, list->count, list->capacity) = offset;
+    } else if (set_aside_name_parse(name, &(struct set_aside_file){0})) {
+        files->has_set_aside = true;
+    } else if (strcmp(name, REMOVAL_FILE) == 0) {
+        files->has_removal_file = true;
+    } else if (strcmp(name, LOCAL_START_FILE) == 0) {
+        listing->has_local_start = true;
+    } else if (strcmp(name, listing->marker_name) == 0) {
+        /* The marker stays, because the broker may crash again before the checkpoints have passed
+         * the commit point. */
+        listing->has_marker = true;
+    } else if (is_temporary(name)) {
+        struct name_list *list = &files->leftovers;
+        *MEM_PUSH(list->items, list->count, list->capacity) = mem_strdup(name);
+    }
+}
+
+enum err survey_files(const struct survey *survey, struct log_facts *facts)
+{
+    struct log_checkpoints *points = &facts->checkpoints;
+    AUTO_FREE char *marker = journal_marker_path(survey->path, points->commit.marker);
+    struct file_listing listing = {.files = &facts->files, .marker_name = strrchr(marker, '/') + 1};
+    enum err e = env_fs_list(survey->fs, survey->path, on_name, &listing, survey->text);
+    facts->files.is_missing = e == ERR_NOT_FOUND;
+    facts->files.local_start =
+        listing.has_local_start ? local_start_file_read(survey->fs, survey->path) : -1;
+    if (!listing.has_marker) {
+        points->commit = (struct commit_point){0};
+    }
+    /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
+     * metadata log. It may have run and crashed since the marker was written. */
+    if (facts->traits.is_metadata_log && points->is_clean) {
+        points->is_clean = survey_indexes_match_manifest(survey, facts);
+    }
+    return facts->files.is_missing ? ERR_NONE : e;
+}
+
+/* Returns the number of leading segments that are known to be synced as a whole. */
+static size_t count_synced_segments(const struct log_facts *facts)
+{
+    const struct offset_list *bases = &facts->files.segments;
+    if (facts->checkpoints.is_clean) {
+        return bases->count;
+    }
+    size_t below = BISECT(i, bases->count, bases->items[i] < facts->checkpoints.recovery_point);
+    return below > 0 ? below - 1 : 0;
+}
+
+/* A crash can undo an advance of the log start offset after the leader epochs below it have been
+ * removed. A tiered log needs the epochs of all its records, so it takes them from the batches. */
+static bool lacks_first_epochs(const struct log_facts *facts)
+{
+    int64_t first = facts->epoch_file.epochs.entries[0].start_offset;
+    return facts->traits.is_tiered && facts->files.segments.count > 0 &&
+           first > facts->files.segments.items[0] && first > facts->checkpoints.start_offset;
+}
+
+size_t survey_first_recovered(const struct survey *survey, const struct log_facts *facts)
+{
+    return survey->scans_all || facts->epoch_file.epochs.count == 0 || lacks_first_epochs(facts)
+               ? 0
+               : count_synced_segments(facts);
+}
+
+/* Kafka's file has no copy, and after a crash it may lack the epochs above the recovery point.
+ * Recovery takes those from the batches. */
+static enum err check_unverified_epochs(const struct survey *survey, struct log_facts *facts)
+{
+    struct epoch_file_facts *file = &facts->epoch_file;
+    const struct offset_list *bases = &facts->files.segments;
+    int64_t *start_offset = &facts->checkpoints.start_offset;
+    RETURN_IF_ERROR(epochs_match_segments(&file->epochs, survey->fs, survey->path, bases->items,
+                                          count_synced_segments(facts), *start_offset,
+                                          &file->is_valid, survey->text));
+    file->damage = file->is_valid ? NULL : "does not match the segments";
+    /* Kafka does not checkpoint the log start offset of a log that starts with its first segment
+     * and is not tiered. If the topic has been tiered since, only the first epoch shows it. */
+    if (file->is_valid && facts->traits.is_tiered && *start_offset == 0 && bases->count > 0 &&
+        file->epochs.entries[0].start_offset == bases->items[0]) {
+        *start_offset = bases->items[0];
+    }
+    return ERR_NONE;
+}
+
+enum err survey_epochs(const struct survey *survey, struct log_facts *facts)
+{
+    struct epoch_file_facts *file = &facts->epoch_file;
+    const struct log_checkpoints *points = &facts->checkpoints;
+    const struct offset_list *bases = &facts->files.segments;
+    AUTO_FREE char *path = path_join(survey->path, EPOCH_CHECKPOINT_FILE);
+    RETURN_IF_ERROR(
+        checked_file_read(survey->fs, path, &file->content, &file->state, survey->text));
+    if (file->state == CHECKED_ABSENT) {
+        /* The recovery point passes a record only after its epoch has been written to the file. */
+        bool is_required =
+            bases->count > 0 && points->recovery_point > MAX(bases->items[0], points->start_offset);
+        file->damage = is_required ? "is missing" : NULL;
+        file->is_deferred = points->recovery_point <= 0 && !uuid_is_zero(&points->commit.topic_id);
+        if (file->is_deferred) {
+            (void)epochs_assign(&file->epochs, points->commit.first_epoch, 0);
+        }
+        return ERR_NONE;
+    }
+    file->damage = checked_state_damage(file->state);
+    if (file->state != CHECKED_LOST) {
+        file->is_valid =
+            epochs_parse(file->content.data, file->content.size, &file->epochs, NULL) == ERR_NONE;
+        file->damage = file->is_valid ? file->damage : "is corrupt";
+    }
+    if (file->is_valid && file->state == CHECKED_UNVERIFIED && file->epochs.count > 0) {
+        RETURN_IF_ERROR(check_unverified_epochs(survey, facts));
+    }
+    if (!file->is_valid) {
+        epochs_free(&file->epochs);
+    }
+    return ERR_NONE;
+}
+
+void survey_free(struct log_facts *facts)
+{
+    FOR_EACH(kind, listed_kinds, ARRAY_LENGTH(listed_kinds)) {
+        mem_free(list_of(&facts->files, kind)->items);
+    }
+    FOR_EACH_ITEM(name, facts->files.leftovers) {
+        mem_free(*name);
+    }
+    mem_free(facts->files.leftovers.items);
+    FOR_EACH_MUTABLE(segment, facts->segments, facts->segment_count) {
+        FOR_EACH(invalid, segment->invalid, segment->invalid_count) {
+            mem_free(invalid->cause);
+        }
+        mem_free(segment->invalid);
+        index_free(&segment->summary.index);
+    }
+    mem_free(facts->segments);
+    bytes_free(&facts->epoch_file.content);
+    epochs_free(&facts->epoch_file.epochs);
+    epochs_free(&facts->epochs);
+    *facts = (struct log_facts){.traits = facts->traits, .checkpoints = facts->checkpoints};
+}
