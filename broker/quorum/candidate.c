@@ -1,5 +1,6 @@
 /* The prospective and candidate roles: requests and counts pre-votes and votes (KIP-595,
  * KIP-996). */
+#include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
@@ -31,6 +32,7 @@ static void send_vote_request(struct quorum *quorum, struct quorum_peer *peer)
     request.voter_id = peer->voter.id;
     request.topics.items = &topic;
     request.topics.count = 1;
+    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
     peer->pre_vote = pre_vote;
     quorum_send(quorum, peer, WIRE_VOTE, pre_vote ? 2 : 0, 2, &request);
 }

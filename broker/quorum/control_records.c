@@ -4,7 +4,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_set.h"
 
-enum { LEADER_CHANGE_VERSION = 0 };
+enum { LEADER_CHANGE_VERSION = 0, NONCE_TAG = 10000 };
 
 void quorum_batch_add_control(struct batch_builder *batch, int64_t timestamp_ms,
                               enum control_type type, struct wire_out *value)
@@ -43,7 +43,10 @@ void quorum_batch_add_leader_change(struct batch_builder *batch, int64_t timesta
             put_voter(&value, quorum->peers[i].voter.id);
         }
     }
-    wire_put_uvarint(&value, 0);
+    wire_put_uvarint(&value, 1); /* one tagged field; see leader_change_message.msg */
+    wire_put_uvarint(&value, NONCE_TAG);
+    wire_put_uvarint(&value, sizeof(int64_t));
+    wire_put_i64(&value, (int64_t)env_random(quorum->env));
     quorum_batch_add_control(batch, timestamp_ms, CONTROL_LEADER_CHANGE, &value);
 }
 

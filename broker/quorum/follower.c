@@ -5,9 +5,9 @@
  * fsynced end offset.
  *
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
- * node fails instead, with ERR_FENCED. Its checkpointed high watermark makes it refuse again after
- * a restart. It cannot detect a leader that has other records with the same offsets and epochs. */
+ * leader has another history, and the follower refuses it (history_check.h). */
 #include "broker/metrics/counters.h"
+#include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
@@ -17,6 +17,18 @@
 bool quorum_follows(const struct quorum *quorum, int32_t id)
 {
     return quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == id;
+}
+
+void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer)
+{
+    enum { RETRY_MS = 500 };
+    bool is_leader = quorum_follows(quorum, peer->voter.id);
+    /* Another peer's history casts no doubt on the leader that this node follows. */
+    quorum->history_check.is_leader_unchecked |= is_leader || quorum->role != QUORUM_FOLLOWER;
+    if (is_leader) {
+        quorum_become_unattached(quorum, quorum->election.epoch);
+    }
+    peer->retry_at_ms = env_now_ms(quorum->env) + RETRY_MS;
 }
 
 void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, int32_t replica_id,
@@ -30,6 +42,7 @@ void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, 
                                         .partitions = {.items = partition, .count = 1}};
     WIRE_MESSAGE(fetch_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
+    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
     request.replica_state.replica_id = replica_id;
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
      * follower considers it dead. */
@@ -75,7 +88,8 @@ static int64_t truncation_offset(const struct quorum *quorum, int32_t epoch, int
     return same && end_offset < end ? end_offset : end;
 }
 
-static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t end_offset)
+static void truncate_diverged_log(struct quorum *quorum, struct quorum_peer *leader, int32_t epoch,
+                                  int64_t end_offset)
 {
     if (end_offset < 0) {
         env_error(quorum->env,
@@ -87,19 +101,13 @@ static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t 
     int64_t end = truncation_offset(quorum, epoch, end_offset);
     ASSERT(end >= 0 && end <= log_assigned_end(quorum->log));
     if (end < quorum_committed_end(quorum)) {
-        struct err_text text = {{0}};
-        err_set(
-            &text,
-            "node %" PRId32 ", leader of epoch %" PRId32
-            ", lacks committed metadata: the leader's records for epoch %" PRId32
-            " end at offset %" PRId64 ", but the local high watermark is %" PRId64
-            ". Stop the controllers, which may have started without their disks or from old "
-            "copies. "
-            "Then mount those disks, or give this node's metadata to `barnabasd recover-quorum` "
-            "(\"Recovering from a lost quorum\" in operations.md)",
-            quorum->election.leader_id, quorum->election.epoch, epoch, end_offset,
-            quorum_committed_end(quorum));
-        quorum_fail(quorum, ERR_FENCED, &text);
+        struct err_text text;
+        err_set(&text,
+                "it lacks committed metadata, because its records for epoch %" PRId32
+                " end at offset %" PRId64 ", and this node's are committed up to offset %" PRId64,
+                epoch, end_offset, quorum_committed_end(quorum));
+        history_check_report(quorum, leader, text.text);
+        quorum_refuse_peer(quorum, leader);
         return;
     }
     log_truncate(quorum->log, end);
@@ -234,7 +242,7 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     quorum_end_restart_wait(quorum);
     if (partition->diverging_epoch.epoch >= 0) {
         int64_t before = log_assigned_end(quorum->log);
-        truncate_diverged_log(quorum, partition->diverging_epoch.epoch,
+        truncate_diverged_log(quorum, peer, partition->diverging_epoch.epoch,
                               partition->diverging_epoch.end_offset);
         /* Fetch again at once if the diverging log was truncated. Otherwise keep the retry backoff,
          * because the same Fetch would get the same response. */
@@ -309,6 +317,11 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
         quorum_on_repair_response(quorum, peer, partition);
     } else if (!handled && partition->error_code == 0 && quorum_follows(quorum, peer->voter.id)) {
         apply_fetch_response(quorum, peer, partition);
+    }
+    if (quorum->history_check.is_leader_unchecked && partition->error_code == 0 &&
+        partition->diverging_epoch.epoch < 0 && quorum_follows(quorum, peer_id)) {
+        quorum->history_check.is_leader_unchecked = false;
+        quorum_wake_listener(quorum);
     }
     quorum_follower_update_watermark(quorum);
     back_off_non_leader(quorum, peer);

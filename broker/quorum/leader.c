@@ -2,6 +2,7 @@
  * EndQuorumEpoch. */
 #include "broker/metrics/counters.h"
 #include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
@@ -32,6 +33,10 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     }
     ASSERT(!result.duplicate && result.last_offset >= result.base_offset);
     ASSERT(result.last_offset < log_assigned_end(quorum->log));
+    struct batch appended;
+    error = batch_parse(buf->data, buf->size, &appended, NULL);
+    ASSERT(error == ERR_NONE);
+    quorum_history_add_batch(quorum, &appended, buf->data);
     struct quorum_cached_batch *cached =
         MEM_NEW(struct quorum_cached_batch, .buf = buf, .base_offset = result.base_offset,
                 .last_offset = result.last_offset, .appended_us = quorum->env->callback_start_us);
@@ -301,6 +306,7 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.items = &topic;
     request.topics.count = 1;
     QUORUM_PUT_LISTENERS(&quorum->config, request.leader_endpoints, endpoints);
+    request.history = history_check_field(quorum, quorum_committed_mark(quorum));
     quorum_send(quorum, peer, WIRE_BEGIN_QUORUM_EPOCH, 0, 1, &request);
 }
 

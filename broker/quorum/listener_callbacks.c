@@ -224,12 +224,11 @@ static bool notify_deactivated(struct quorum *quorum)
 
 static bool notify_leader_changed(struct quorum *quorum)
 {
-    if (quorum->role == QUORUM_OPENING ||
-        (quorum->listener.leader_id == quorum->election.leader_id &&
-         quorum->listener.epoch == quorum->election.epoch)) {
+    if (quorum->role == QUORUM_OPENING || (quorum->listener.leader_id == quorum_leader(quorum) &&
+                                           quorum->listener.epoch == quorum->election.epoch)) {
         return false;
     }
-    quorum->listener.leader_id = quorum->election.leader_id;
+    quorum->listener.leader_id = quorum_leader(quorum);
     quorum->listener.epoch = quorum->election.epoch;
     quorum->events->leader_changed(quorum->ctx, quorum->listener.leader_id, quorum->listener.epoch);
     return true;

@@ -13,6 +13,7 @@ struct inspection {
     char snapshot_name[64]; /* file name of the newest snapshot; "" if there is none */
     int64_t snapshot_end;
     struct quorum_log_position end;
+    struct epoch_table epochs;
     bool in_snapshot;
     enum err error; /* the first error found while decoding the records */
     struct err_text text;
@@ -51,6 +52,9 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
         return;
     }
     if (!inspection->in_snapshot) {
+        bool follows = batch->base_offset == inspection->end.end_offset;
+        epoch_table_add_batch(&inspection->epochs, batch, data,
+                              follows ? inspection->end.epoch : 0);
         inspection->end =
             (struct quorum_log_position){batch_next_offset(batch), batch->partition_leader_epoch};
     }
@@ -60,6 +64,8 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
         if (control && record_control_type(record.key) == CONTROL_KRAFT_VERSION) {
             int16_t level = 0;
             inspection->error = quorum_parse_version(record.value, &level, &inspection->text);
+        } else if (control && record_control_type(record.key) == CONTROL_SNAPSHOT_HEADER) {
+            epoch_table_read_header(&inspection->epochs, record.value);
         } else if (!control && offset >= 0 && record.value.size > 0) {
             inspection->visit(inspection->ctx, record.value.data, (size_t)record.value.size,
                               offset);
@@ -69,11 +75,12 @@ static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *dat
 }
 
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
-                        struct quorum_log_position *end, struct err_text *text)
+                        struct quorum_log_history *history, struct err_text *text)
 {
     struct inspection inspection = {.visit = visit, .ctx = ctx};
     snprintf(inspection.dir.path, sizeof inspection.dir.path, "%s/%s-0", dir, QUORUM_TOPIC);
     enum err error = env_fs_list(fs, inspection.dir.path, find_snapshot, &inspection, text);
+    struct quorum_log_position snapshot = inspection.end;
     if (error == ERR_NONE && inspection.snapshot_name[0] != '\0') {
         char path[sizeof inspection.dir.path + sizeof inspection.snapshot_name];
         snprintf(path, sizeof path, "%s/%s", inspection.dir.path, inspection.snapshot_name);
@@ -94,8 +101,12 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
         err_set(text, "%s", inspection.text.text);
         error = inspection.error;
     }
-    if (end != NULL) {
-        *end = inspection.end;
+    if (history != NULL) {
+        history->end = inspection.end;
+        history->epochs = inspection.epochs;
+        history->mark = epoch_table_mark(&inspection.epochs, snapshot.end_offset, snapshot.epoch);
+    } else {
+        mem_free(inspection.epochs.items);
     }
     return error;
 }

@@ -1,6 +1,7 @@
 /* Sends requests, at most one in flight per peer, and dispatches their responses. */
 #include "broker/quorum/auto_join.h"
 #include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/history_check.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
@@ -99,6 +100,12 @@ void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, c
     ASSERT(error != ERR_NONE || response != NULL);
     peer->token = 0;
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.retry_backoff_ms;
+    if (error == ERR_NONE &&
+        !history_check_response(quorum, quorum_committed_mark(quorum), peer, response)) {
+        quorum_refuse_peer(quorum, peer);
+        quorum_poll(quorum);
+        return;
+    }
     if (error == ERR_NONE) {
         peer->last_response_ms = env_now_ms(quorum->env);
         if (quorum_suspects(quorum, peer)) {

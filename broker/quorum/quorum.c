@@ -222,6 +222,7 @@ void quorum_free(struct quorum *quorum)
     quorum_load_cancel(quorum);
     mem_free(quorum->snapshots.items);
     quorum_history_free(&quorum->history);
+    wire_out_free(&quorum->history_check.encoded);
     mem_free(quorum->leader.reported_voters);
     audit_discard(&quorum->leader.change.audit);
     bytes_free(&quorum->state_file.content);
@@ -249,7 +250,14 @@ int32_t quorum_voted_id(const struct quorum *quorum)
 
 int32_t quorum_leader(const struct quorum *quorum)
 {
-    return quorum->election.leader_id;
+    bool is_unchecked = quorum->history_check.is_leader_unchecked && quorum->role != QUORUM_LEADER;
+    return is_unchecked ? -1 : quorum->election.leader_id;
+}
+
+bool quorum_refuses_peers(const struct quorum *quorum)
+{
+    return quorum_leader(quorum) < 0 &&
+           env_now_ms(quorum->env) < quorum->history_check.refused_until_ms;
 }
 
 int64_t quorum_high_watermark(const struct quorum *quorum)

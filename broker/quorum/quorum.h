@@ -24,6 +24,9 @@
  * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
  * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
  *
+ * Other histories: controllers that all start empty or from old copies are another cluster, even
+ * with the same cluster id. A node neither follows them nor counts their votes (history_check.h).
+ *
  * Epochs: a node ignores a message whose epoch is implausibly far ahead (epoch_limit.c).
  *
  * Damage: a node replaces damaged files with a new snapshot of the server's state. It copies
@@ -299,8 +302,13 @@ enum err quorum_format_records(struct env_fs *fs, const char *dir,
 enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_voted_id(const struct quorum *quorum);       /* -1 without a vote in this epoch */
-int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
+int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown or unchecked */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
+/* Returns true while this node has no leader because the controllers that answer have another
+ * metadata history. */
+bool quorum_refuses_peers(const struct quorum *quorum);
+/* Returns true if a response has INCONSISTENT_CLUSTER_ID for that reason, which the quorum logs. */
+bool quorum_is_history_refusal(int16_t api_key, const void *response);
 /* Lets the server apply delivered batches over several turns. While it is paused, the quorum
  * reports only failures, leader changes and deactivation. */
 void quorum_pause_delivery(struct quorum *quorum, bool is_paused);

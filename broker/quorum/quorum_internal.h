@@ -22,6 +22,17 @@ struct quorum_epoch_limit {
     struct logger_limit stranded_error;
 };
 
+/* The state of history_check.c. */
+struct quorum_history_check {
+    /* No leader has answered a Fetch since the start or since a refusal. The server is not told of
+     * a leader meanwhile, because it would register with that controller. */
+    bool is_leader_unchecked;
+    int64_t refused_until_ms; /* The status shows a refusal until this monotonic time. */
+    struct wire_out encoded;
+    struct logger_limit request_error;
+    struct logger_limit response_error;
+};
+
 enum quorum_epoch_source { EPOCH_IN_REQUEST, EPOCH_IN_RESPONSE };
 
 struct quorum {
@@ -62,6 +73,7 @@ struct quorum {
     int32_t voter_count;
     uint64_t last_token;
     struct quorum_history history;
+    struct quorum_history_check history_check;
     struct quorum_voter_set static_voters;
     struct quorum_scan scan;
 
@@ -167,6 +179,8 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, int32_t replica_id,
                                struct fetch_request_partition *partition);
 bool quorum_follows(const struct quorum *quorum, int32_t id);
+/* Stops following a peer that has another history, and delays the next request to it. */
+void quorum_refuse_peer(struct quorum *quorum, struct quorum_peer *peer);
 bool quorum_all_epochs_known(const struct quorum *quorum);
 void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer,
                               const void *response);
@@ -314,8 +328,10 @@ int32_t quorum_epoch_before(const struct quorum *quorum, int64_t offset);
 void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *found_epoch,
                          int64_t *end_offset);
 /* Returns the offset below which all records are known to be committed, from this run or from the
- * last checkpoint of an earlier one. */
+ * files of an earlier one. */
 int64_t quorum_committed_end(const struct quorum *quorum);
+/* Returns the last such record whose epoch is certain. */
+struct history_mark quorum_committed_mark(const struct quorum *quorum);
 
 bool quorum_snapshot_due(const struct quorum *quorum);
 /* Requests a final snapshot if the next startup would otherwise replay many records. */

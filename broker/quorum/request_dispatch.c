@@ -1,6 +1,7 @@
 /* Dispatches inbound requests to their handlers, and delivers each response in a deferred
  * callback. */
 #include "broker/quorum/handle_voter_change.h"
+#include "broker/quorum/history_check.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/vote.h"
@@ -8,6 +9,11 @@
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id)
 {
     return cluster_id.size < 0 || wire_str_is(cluster_id, quorum->config.cluster_id);
+}
+
+static bool is_open(const struct quorum *quorum)
+{
+    return quorum->role != QUORUM_OPENING && !quorum->failed && !quorum->closing;
 }
 
 static void free_request(struct quorum_pending *pending)
@@ -26,6 +32,9 @@ static void deliver_next_response(struct env_post *post)
             CONTAINER_OF(quorum->requests.completed.next, struct quorum_pending, node);
         struct api_call *call = pending->call;
         ASSERT(call != NULL);
+        if (is_open(quorum)) {
+            history_check_add_mark(quorum, quorum_committed_mark(quorum), call);
+        }
         call->records = pending->records;
         call->waiting = NULL;
         pending->records = NULL;
@@ -134,7 +143,11 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     call->waiting = pending;
     call->records = NULL;
     ASSERT(quorum_handles(call->api_key));
-    handlers[call->api_key](quorum, pending);
+    if (!is_open(quorum) || history_check_request(quorum, quorum_committed_mark(quorum), call)) {
+        handlers[call->api_key](quorum, pending);
+    } else {
+        quorum_respond(pending);
+    }
     quorum_poll(quorum);
 }
 

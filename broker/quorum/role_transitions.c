@@ -344,6 +344,7 @@ void quorum_on_state_loaded(struct quorum *quorum)
     }
     ASSERT(quorum->role == QUORUM_OPENING);
     quorum_epoch_limit_init(quorum);
+    quorum->history_check.is_leader_unchecked = quorum_committed_end(quorum) > 0;
     quorum->voting_enabled =
         quorum->state_file.existed || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
     if (quorum->state_file.existed && quorum_last_epoch(quorum) > 0) {

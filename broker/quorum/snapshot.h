@@ -43,6 +43,7 @@ struct snapshot_content {
     int64_t now_ms;  /* Unix time, used as the records' timestamp */
     int16_t version; /* the kraft.version level; at level 0 the snapshot has no VotersRecord */
     struct quorum_voter_set voters;
+    struct epoch_table epochs;
     /* supplies the metadata records; if source.write is NULL, the snapshot has only control
      * records */
     struct quorum_snapshot_source source;

@@ -285,9 +285,7 @@ static enum err flush(struct snapshot_writer *w, uint16_t flags)
 static enum err write_header(struct snapshot_writer *w, const struct snapshot_content *content)
 {
     struct wire_out value = {0};
-    wire_put_i16(&value, 0);
-    wire_put_i64(&value, content->source.timestamp_ms);
-    wire_put_uvarint(&value, 0);
+    epoch_table_put_header(&content->epochs, content->source.timestamp_ms, &value);
     quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_HEADER, &value);
     if (content->version > 0) {
         ASSERT(content->voters.count > 0);

@@ -107,8 +107,24 @@ int64_t quorum_committed_end(const struct quorum *quorum)
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t end = newest == NULL ? -1 : newest->id.end_offset;
     int64_t checkpointed = log_recovered_high_watermark(quorum->log);
-    end = MAX(end, checkpointed);
-    return MAX(end, quorum->high_watermark);
+    end = MAX(MAX(end, checkpointed), quorum->high_watermark);
+    struct history_mark mark = epoch_table_mark(&quorum->history.epochs, end, 0);
+    return mark.epoch > 0 ? MAX(end, mark.offset + 1) : end;
+}
+
+/* The leader epoch cache may lack an epoch that begins in damaged batches. */
+struct history_mark quorum_committed_mark(const struct quorum *quorum)
+{
+    const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
+    int64_t end = quorum_committed_end(quorum);
+    int32_t epoch = 0;
+    if (newest != NULL && newest->id.end_offset == end) {
+        epoch = newest->id.epoch;
+    } else if (log_damage_count(quorum->log) == 0 && end > log_start(quorum->log) &&
+               end <= log_assigned_end(quorum->log)) {
+        epoch = log_epoch_at(quorum->log, end - 1);
+    }
+    return epoch_table_mark(&quorum->history.epochs, end, epoch);
 }
 
 struct removal {

@@ -109,6 +109,7 @@ static void write_release(struct quorum_task *task)
 {
     struct write_job *job = CONTAINER_OF(task, struct write_job, task);
     job->content.source.release(job->content.source.state);
+    mem_free(job->content.epochs.items);
 }
 
 static bool may_write(const struct quorum *quorum)
@@ -176,6 +177,7 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
     job->content.epoch = job->snapshot.id.epoch;
+    job->content.epochs = epoch_table_copy(&quorum->history.epochs, job->snapshot.id.end_offset);
     job->content.now_ms = env_wall_ms(quorum->env);
     job->new_bytes = quorum->generator.new_bytes;
     const struct quorum_voters_entry *voters =

@@ -5,6 +5,7 @@
 #include "broker/env/audit.h"
 #include "broker/env/worker_task.h"
 #include "broker/log/log.h"
+#include "broker/quorum/epoch_table.h"
 #include "broker/quorum/quorum.h"
 
 enum {
@@ -109,6 +110,7 @@ struct quorum_history {
     struct quorum_version_entry *versions;
     size_t versions_count;
     size_t versions_capacity;
+    struct epoch_table epochs; /* comes from the same batches and snapshots */
 };
 
 /* The log scan that adds voter records to the history (voter_recovery.c). */

@@ -21,6 +21,7 @@ void quorum_history_clear(struct quorum_history *history)
     }
     history->voters_count = 0;
     history->versions_count = 0;
+    history->epochs.count = 0;
 }
 
 void quorum_history_free(struct quorum_history *history)
@@ -28,6 +29,7 @@ void quorum_history_free(struct quorum_history *history)
     quorum_history_clear(history);
     mem_free(history->voters);
     mem_free(history->versions);
+    mem_free(history->epochs.items);
     *history = (struct quorum_history){0};
 }
 
@@ -41,6 +43,7 @@ static void truncate_history(struct quorum_history *history, int64_t end_offset)
            history->versions[history->versions_count - 1].offset >= end_offset) {
         history->versions_count--;
     }
+    epoch_table_truncate(&history->epochs, end_offset);
 }
 
 /* Drops the voter sets and kraft.version levels that were superseded before the new log start
@@ -159,10 +162,22 @@ static enum err read_batch(struct quorum *quorum, const uint8_t *data, const str
             error = read_version(quorum, record.value, at, text);
         } else if (type == CONTROL_KRAFT_VOTERS) {
             error = read_voters(quorum, record.value, at, text);
+        } else if (type == CONTROL_SNAPSHOT_HEADER && offset != INT64_MIN) {
+            epoch_table_read_header(&quorum->history.epochs, record.value);
         }
     }
     record_iterator_free(&walk);
     return error;
+}
+
+void quorum_history_add_batch(struct quorum *quorum, const struct batch *batch, const uint8_t *data)
+{
+    /* The leader epoch cache may lack an epoch that begins in damaged batches. */
+    bool needs_previous = (batch->attributes & BATCH_CONTROL) != 0 &&
+                          log_damage_count(quorum->log) == 0 &&
+                          batch->base_offset >= log_start(quorum->log);
+    epoch_table_add_batch(&quorum->history.epochs, batch, data,
+                          needs_previous ? quorum_epoch_before(quorum, batch->base_offset) : 0);
 }
 
 enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t size,
@@ -177,6 +192,9 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
             /* Ignore an incomplete batch at the end of the data, as the log does when it
              * appends. */
             return ERR_NONE;
+        }
+        if (error == ERR_NONE && offset == INT64_MIN) {
+            quorum_history_add_batch(quorum, &batch, data + at);
         }
         if (error == ERR_NONE && (batch.attributes & BATCH_CONTROL) != 0) {
             error = read_batch(quorum, data + at, &batch, offset, text);

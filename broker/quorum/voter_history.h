@@ -4,6 +4,7 @@
 #include "common/base/prelude.h"
 #include "common/wire/wire.h"
 
+struct batch;
 struct quorum;
 struct quorum_history;
 struct quorum_voter_set;
@@ -23,6 +24,9 @@ int16_t quorum_history_version_at(const struct quorum_history *history, int64_t 
  * batches, pass INT64_MIN to use each record's own offset. */
 enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t size,
                              int64_t offset, struct err_text *text);
+/* Notes a validated batch of the log in the epoch table. quorum_history_read() includes this. */
+void quorum_history_add_batch(struct quorum *quorum, const struct batch *batch,
+                              const uint8_t *data);
 /* Updates the peer table and this node's role after the history has changed. */
 void quorum_history_apply(struct quorum *quorum);
 void quorum_history_truncate(struct quorum *quorum, int64_t end_offset);

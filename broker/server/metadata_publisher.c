@@ -398,12 +398,6 @@ static void on_deactivated(void *ctx, int32_t epoch UNUSED)
 
 static void on_failed(void *ctx, enum err error, const struct err_text *text)
 {
-    if (error == ERR_FENCED) {
-        /* systemd must not retry. Each start registers with the leader that lacks the records, and
-         * once that leader's log is long enough, this node would take it for its own. */
-        server_fail(ctx, BROKER_EXIT_REFUSED, "metadata log: %s", text->text);
-        return;
-    }
     server_fail(ctx, error == ERR_UNSUPPORTED ? BROKER_EXIT_REFUSED : BROKER_EXIT_FAILED,
                 "metadata log: %s (%s)", text->text, err_name(error));
 }

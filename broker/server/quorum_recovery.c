@@ -28,6 +28,11 @@ struct id_list {
     size_t capacity;
 };
 
+struct survivor_history {
+    const char *dir;
+    struct quorum_log_history log;
+};
+
 struct recovery {
     struct env_fs *fs;
     const struct quorum_recovery_options *options;
@@ -40,6 +45,9 @@ struct recovery {
     struct log_dir_meta identity;
     struct id_list lost;
     struct id_list survivors;
+    struct survivor_history *histories;
+    size_t history_count;
+    size_t history_capacity;
     struct image *loading;
     struct image *newest;
     struct quorum_log_position newest_end;
@@ -97,8 +105,12 @@ static void apply_record(void *ctx, const void *record, size_t size_bytes, int64
 /* Builds r->loading from a log. An unfinished metadata transaction (KIP-868) is aborted. */
 static void load_image(struct recovery *r, const char *dir, struct quorum_log_position *end)
 {
+    struct survivor_history *history =
+        MEM_PUSH(r->histories, r->history_count, r->history_capacity);
+    *history = (struct survivor_history){.dir = dir};
     r->loading = image_new();
-    enum err error = quorum_inspect(r->fs, dir, apply_record, r, end, r->text);
+    enum err error = quorum_inspect(r->fs, dir, apply_record, r, &history->log, r->text);
+    *end = history->log.end;
     /* This node has no log if it was formatted to replace the last controller. */
     if (r->error == ERR_NONE && !(error == ERR_NOT_FOUND && dir == r->dir)) {
         r->error = error;
@@ -110,6 +122,23 @@ static void load_image(struct recovery *r, const char *dir, struct quorum_log_po
         struct wire_bytes record = record_list_at(&list, 0);
         apply_record(r, record.data, (size_t)record.size, end->end_offset);
         record_list_free(&list);
+    }
+}
+
+/* The newest epoch says nothing between two histories, so the operator has to choose. */
+static void compare_histories(struct recovery *r)
+{
+    const struct survivor_history *last = &r->histories[r->history_count - 1];
+    FOR_EACH(other, r->histories, r->history_count - 1) {
+        if (epoch_table_contradicts(&other->log.epochs, other->log.mark, last->log.mark) ||
+            epoch_table_contradicts(&last->log.epochs, last->log.mark, other->log.mark)) {
+            REJECT(r,
+                   "%s and %s have different metadata histories, because some controllers have run "
+                   "without their disks or from old copies. Move " QUORUM_TOPIC "-0 out of each "
+                   "directory that those controllers have written, and add its node to --lost "
+                   "unless it is this node",
+                   other->dir, last->dir);
+        }
     }
 }
 
@@ -140,6 +169,7 @@ static void read_survivor(struct recovery *r, const char *dir)
         *MEM_PUSH(r->survivors.items, r->survivors.count, r->survivors.capacity) = meta.node_id;
         bytes_printf(r->report, "Node %d: epoch %d, end offset %" PRId64 ", %zu topics (%s)\n",
                      meta.node_id, end.epoch, end.end_offset, image_topic_count(r->loading), dir);
+        compare_histories(r);
         if (end.epoch > r->newest_end.epoch ||
             (end.epoch == r->newest_end.epoch && end.end_offset > r->newest_end.end_offset)) {
             image_free(r->newest);
@@ -431,6 +461,10 @@ enum err quorum_recover(struct env_fs *fs, const struct broker_settings *setting
     image_free(r.newest);
     mem_free(r.lost.items);
     mem_free(r.survivors.items);
+    FOR_EACH(history, r.histories, r.history_count) {
+        mem_free(history->log.epochs.items);
+    }
+    mem_free(r.histories);
     arena_free(&r.arena);
     return r.error;
 }

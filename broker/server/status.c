@@ -37,6 +37,9 @@ static struct broker_status describe_startup(const struct broker *broker)
     if (broker->quorum == NULL) {
         return in_progress("starting: opening the log directories");
     }
+    if (quorum_refuses_peers(broker->quorum)) {
+        return in_progress("starting: the controllers have another metadata history; see the log");
+    }
     if (quorum_leader(broker->quorum) < 0) {
         return in_progress("starting: waiting for a leader of the metadata quorum");
     }
@@ -80,6 +83,9 @@ static const char *describe_outage(const struct broker *broker)
 
 static const char *describe_running(const struct broker *broker)
 {
+    if (quorum_refuses_peers(broker->quorum)) {
+        return "serving; the controllers have another metadata history; see the log";
+    }
     if (quorum_leader(broker->quorum) < 0) {
         return "serving; the metadata quorum has no leader";
     }

@@ -26,6 +26,7 @@ unit_test(test_self_healing SOURCES test_self_healing.c node_fixture.c single_br
 set(quorum_fixture quorum_fixture.c node_fixture.c single_broker_fixture.c)
 unit_test(test_quorum_damage SOURCES test_quorum_damage.c ${quorum_fixture} USES server simenv)
 unit_test(test_quorum_handlers SOURCES test_quorum_handlers.c ${quorum_fixture} USES server simenv)
+unit_test(test_quorum_histories SOURCES test_quorum_histories.c ${quorum_fixture} USES server simenv)
 unit_test(test_quorum_lifecycle SOURCES test_quorum_lifecycle.c ${quorum_fixture} USES server simenv)
 unit_test(test_quorum_multi_voter SOURCES test_quorum_multi_voter.c ${quorum_fixture} USES server simenv)
 unit_test(test_quorum_snapshot SOURCES test_quorum_snapshot.c ${quorum_fixture} USES server simenv)

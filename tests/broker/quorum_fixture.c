@@ -234,7 +234,7 @@ static void check_metadata(struct member *member, const struct image *image)
     }
     for (; member->verified_changes < cluster->acknowledged_count; member->verified_changes++) {
         const struct config_change *change = cluster->acknowledged[member->verified_changes];
-        if (change->applied_offset >= member->expected_offset) {
+        if (change->applied_offset >= member->expected_offset || cluster->has_two_histories) {
             break;
         }
         if (image_configs(image, IMAGE_RESOURCE_GROUP, change->name) == NULL) {
@@ -272,7 +272,7 @@ static void check_leader(struct member *member, bool has_advanced)
     if (cluster->leader_of[epoch] == 0) {
         cluster->leader_of[epoch] = leader;
         cluster->elections++;
-    } else if (cluster->leader_of[epoch] != leader) {
+    } else if (cluster->leader_of[epoch] != leader && !cluster->has_two_histories) {
         fail_msg("epoch %d has two leaders: %d and %d", epoch, cluster->leader_of[epoch], leader);
     }
 }

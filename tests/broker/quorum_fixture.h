@@ -45,6 +45,7 @@ struct cluster {
     bool may_join;        /* The observers of a static quorum are controllers, not brokers. */
     const char *settings; /* NULL, or lines of KEY=VALUE. */
     bool load;            /* The active controller makes changes at random intervals. */
+    bool has_two_histories; /* The first two invariants are not checked. */
 
     struct nodes *nodes;
     struct sim *sim;

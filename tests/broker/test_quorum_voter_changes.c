@@ -371,11 +371,12 @@ static void static_quorum_uses_version_0_formats(void **state)
     assert_true(state_file.size > strlen(expected));
     assert_memory_equal(state_file.data, expected, strlen(expected));
     /* Check the raw bytes of the log's first batch, which holds one LeaderChange record. That
-     * record lists the voters that granted their vote, so it is 5 bytes longer if all three did. */
-    int third = log_file.data[11] == 0x5E ? 0 : 5;
-    uint8_t length = (uint8_t)(0x5E + third);
-    uint8_t size = (uint8_t)(0x58 + 2 * third);
-    uint8_t value = (uint8_t)(0x44 + 2 * third);
+     * record lists the voters that granted their vote, so it is 5 bytes longer if all three did.
+     * Barnabas's tagged nonce adds 11 bytes to Kafka's record. */
+    int extra = log_file.data[11] == 0x5E + 11 ? 11 : 16;
+    uint8_t length = (uint8_t)(0x5E + extra);
+    uint8_t size = (uint8_t)(0x58 + 2 * extra);
+    uint8_t value = (uint8_t)(0x44 + 2 * extra);
     const uint8_t change[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, length};
     assert_memory_equal(log_file.data, change, sizeof change);
     const uint8_t key_and_value[] = {size,  0, 0, 0, 8, 0, 0, 0, 2 /* type: LeaderChange */,

@@ -96,49 +96,6 @@ static void restored_voter_does_not_elect_a_lagging_node(void **state)
     cluster_destroy(&cluster);
 }
 
-static bool has_observer_failed(struct cluster *all)
-{
-    return all->members[1].failure != NULL;
-}
-
-/* The only controller loses its disk and gets the same cluster id again. The broker has the last
- * copy of the metadata, and an operator restarts it after each refusal. */
-static void restarted_observer_keeps_committed_records(void **state)
-{
-    (void)state;
-    for (int was_running = 0; was_running < 2; was_running++) {
-        cluster_init(&cluster, 65, 1, 1);
-        cluster_start(&cluster);
-        for (int i = 0; i < 20; i++) {
-            cluster_expect_progress(&cluster, 10000);
-        }
-        struct member *voter = &cluster.members[0];
-        struct member *observer = &cluster.members[1];
-        int64_t committed_end = observer->high_watermark;
-        cluster_run(&cluster, NULL, 6000); /* longer than the checkpoint interval */
-        observer->may_fail = true;
-        if (!was_running) {
-            member_crash(observer, SIM_POWER);
-        }
-        member_crash(voter, SIM_POWER);
-        member_wipe(voter);
-        cluster.acknowledged_count = 0; /* The voter breaks the fixture's invariants. */
-        memset(cluster.leader_of, 0, sizeof cluster.leader_of);
-        member_start(voter);
-        for (int starts = 0; starts < 3; starts++) {
-            if (!observer->up) {
-                member_start(observer);
-            }
-            assert_true(cluster_run(&cluster, has_observer_failed, 10000));
-            assert_non_null(strstr(observer->failure, "recover-quorum"));
-            assert_int_equal(observer->server->broker->exit_code, BROKER_EXIT_REFUSED);
-            assert_true(observer->durable >= committed_end);
-            member_close(observer);
-        }
-        cluster_destroy(&cluster);
-    }
-}
-
 static bool leads_after(const struct member *member, int32_t epoch)
 {
     return member->up && member->quorum != NULL && quorum_role(member->quorum) == QUORUM_LEADER &&
@@ -268,7 +225,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node),
         cmocka_unit_test(restored_voter_does_not_elect_a_lagging_node),
-        cmocka_unit_test(restarted_observer_keeps_committed_records),
         cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader),
         cmocka_unit_test(a_new_cluster_outlives_its_first_leader),
         cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),

@@ -32,6 +32,7 @@ request fetch_request versions 4-18 flexible 12- key 1
   rack_id string 11- ignorable
   repair bool 12- tag 10000 12- ignorable  # a replica asks for batches that are damaged in its log
   contact_timeout_ms int32 15- tag 10001 15- ignorable  # positive in a probe; the sender is never silent for this long
+  history bytes 15- null 15- tag 10002 15- default null ignorable  # quorum_history_mark.msg
 response fetch_response versions 4-18 flexible 12- key 1
   throttle_time_ms int32 1- ignorable
   error_code int16 7- ignorable
@@ -70,3 +71,4 @@ response fetch_response versions 4-18 flexible 12- key 1
     port int32 16-
     rack string 16- null 16- default null
   accepts_probes bool 15- tag 10000 15- ignorable  # set in the response to a probe
+  history bytes 15- null 15- tag 10001 15- default null ignorable  # quorum_history_mark.msg

@@ -7,3 +7,4 @@ unit_test(test_quorum_malformed_responses
 unit_test(test_quorum_epoch_limit
   SOURCES test_quorum_epoch_limit.c fake_peers.c
   USES quorum log simenv env wire base)
+unit_test(test_quorum_epoch_table SOURCES test_quorum_epoch_table.c USES quorum wire base)

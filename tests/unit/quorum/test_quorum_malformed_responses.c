@@ -124,7 +124,7 @@ static void committed_records_are_never_truncated(void **state)
     partition.diverging_epoch.epoch = EPOCH;
     partition.diverging_epoch.end_offset = 0;
     fake_respond(&fake, &partition);
-    assert_true(fake.failed);
+    assert_true(quorum_refuses_peers(fake.quorum) && !fake.failed);
     assert_int_equal(log_assigned_end(quorum_log(fake.quorum)), 2);
     bytes_free(&batch);
     fake_stop(&fake);
