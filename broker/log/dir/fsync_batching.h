@@ -39,6 +39,7 @@ struct sync_item {
     struct uuid copied_id; /* If this is not zero, the job writes the copy of partition.metadata. */
     struct segment_write write;
     struct commit_point point;
+    struct commit_point point_before_write; /* replaces `point` if `write` fails */
     uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */
     bool has_segments; /* set by the job if the new partition's directory already has segments */
 };

@@ -59,7 +59,10 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
     bool needs_sync = false;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         struct sync_item *item = &round->items[i];
-        if (item->point.marker != 0 && (item->write.segment == NULL || item->write.succeeded)) {
+        if (item->write.segment != NULL && !item->write.succeeded) {
+            item->point = item->point_before_write;
+        }
+        if (item->point.marker != 0) {
             e = commit_point_write(&item->point, fs, file, text);
             needs_sync = true;
         }
@@ -97,8 +100,11 @@ static enum err run_journal_round(struct sync_round *round, struct env_fs *fs,
     if (e == ERR_NONE && round->commit.file != NULL && all_writes_succeeded(round)) {
         e = journal_commit_write(&round->commit, fs, text);
     }
-    return e == ERR_NONE && round->commit.result != JOURNAL_WRITTEN ? sync_files(round, fs, text)
-                                                                    : e;
+    if (e != ERR_NONE || round->commit.result == JOURNAL_WRITTEN) {
+        return e;
+    }
+    RETURN_IF_ERROR(sync_files(round, fs, text));
+    return write_commit_points(round, fs, text);
 }
 
 /* Returns true if a group commit may write the log's queued batches. They then become readable only
@@ -167,13 +173,24 @@ static void add_log(struct log *log, struct sync_item *item)
     ASSERT(item->write.segment == NULL || !item->write.segment->dirty);
 }
 
+/* If the item's write finds the disk full, the round still commits what was written earlier. */
+static void prepare_points(struct log *log, struct sync_item *item)
+{
+    uint32_t marker = item->journal_marker != 0 ? item->journal_marker : log->journal_marker;
+    bool writes = item->write.segment != NULL;
+    item->point = dir_commits_prepare(log, CELL_OF_COMMIT, marker,
+                                      writes ? item->write.end_offset : item->end_offset);
+    if (writes && item->end_offset > log->durable) {
+        item->point_before_write =
+            dir_commits_prepare(log, CELL_OF_COMMIT, marker, item->end_offset);
+    }
+}
+
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     add_log(log, item);
     journal_prepare_log(log, item);
-    item->point = dir_commits_prepare(
-        log, CELL_OF_COMMIT, item->journal_marker != 0 ? item->journal_marker : log->journal_marker,
-        item->write.segment != NULL ? item->write.end_offset : item->end_offset);
+    prepare_points(log, item);
     return true;
 }
 
@@ -187,6 +204,7 @@ static bool prepare_journal_item(struct log *log, struct sync_item *item)
     }
     add_log(log, item);
     journal_add_item(log, item);
+    prepare_points(log, item);
     return true;
 }
 

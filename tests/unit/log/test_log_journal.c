@@ -326,6 +326,32 @@ static void test_loss_after_release_is_damage(void **state)
     fixture_free(fx);
 }
 
+/* A commit whose own write finds the disk full still makes earlier writes durable. Without a commit
+ * point for them, their loss would go unnoticed, and their offsets would be used again. */
+static void test_commit_on_full_disk_has_commit_point(void **state)
+{
+    (void)state;
+    for (int is_large = 0; is_large < 2; is_large++) { /* A large write bypasses the journal. */
+        struct log_fixture *fx = open_log(20);
+        fx->config.flush_messages = 1000;
+        log_configure(fx->log, &fx->config);
+        assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+        assert_true(fixture_wait_written(fx));
+        sim_disk_limit(fx->node, sim_disk_used(fx->node));
+        fx->config.flush_messages = 1;
+        log_configure(fx->log, &fx->config);
+        assert_int_equal(fixture_append(fx, 1, is_large ? 200000 : 10000, -1), 0);
+        assert_true(fixture_run(fx, 500));
+        assert_int_equal(log_durable_end(fx->log), 2);
+        fixture_crash(fx, SIM_KILL);
+        sim_disk_limit(fx->node, INT64_C(1) << 40);
+        cut_file(fx, SEGMENT, 0);
+        reopen(fx);
+        assert_int_equal(log_end(fx->log), 2);
+        fixture_free(fx);
+    }
+}
+
 static void test_older_copy_has_damage(void **state)
 {
     (void)state;
@@ -652,6 +678,7 @@ int main(void)
         cmocka_unit_test(test_replay_survives_power_loss),
         cmocka_unit_test(test_replay_after_cleanup_job),
         cmocka_unit_test(test_no_replay_after_another_broker),
+        cmocka_unit_test(test_commit_on_full_disk_has_commit_point),
         cmocka_unit_test(test_older_copy_has_damage),
         cmocka_unit_test(test_loss_after_release_is_damage),
         cmocka_unit_test(test_no_replay_over_other_batches),
