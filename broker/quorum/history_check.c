@@ -88,11 +88,11 @@ struct wire_bytes history_check_field(struct quorum *quorum, struct history_mark
 }
 
 static void put_mark(struct quorum *quorum, struct history_mark own, struct api_call *call,
-                     bool is_refusal)
+                     const struct marked_api *api, bool is_refusal)
 {
     struct wire_bytes mark = encode_mark(quorum, own, is_refusal);
     mark.data = memcpy(arena_alloc(call->arena, (size_t)mark.size), mark.data, (size_t)mark.size);
-    FIELD_AT(struct wire_bytes, call->response, find_api(call->api_key)->response_history) = mark;
+    FIELD_AT(struct wire_bytes, call->response, api->response_history) = mark;
 }
 
 bool history_check_request(struct quorum *quorum, struct history_mark own, struct api_call *call)
@@ -118,7 +118,7 @@ bool history_check_request(struct quorum *quorum, struct history_mark own, struc
     }
     wire_defaults(api->response, call->response);
     FIELD_AT(int16_t, call->response, api->response_error_code) = KAFKA_INCONSISTENT_CLUSTER_ID;
-    put_mark(quorum, own, call, true);
+    put_mark(quorum, own, call, api, true);
     return false;
 }
 
@@ -126,7 +126,7 @@ void history_check_add_mark(struct quorum *quorum, struct history_mark own, stru
 {
     const struct marked_api *api = find_api(call->api_key);
     if (api != NULL && FIELD_AT(int16_t, call->response, api->response_error_code) == KAFKA_NONE) {
-        put_mark(quorum, own, call, false);
+        put_mark(quorum, own, call, api, false);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/disaster.h"
@@ -336,6 +337,9 @@ void server_configure(struct server *server, const char *voters)
         run->dir_moves || run->hung_disk || random_chance(run, run->healing != NULL ? 50 : 25)
             ? SERVER_METADATA_DIR ",/data/b"
             : SERVER_METADATA_DIR);
+    if (run->misses_disks) {
+        set(server, "log.dirs.state.file", SERVER_STATE_FILE);
+    }
     if (!run->hung_disk && run->seed % 4 != 0) {
         /* Ordinary disk stalls then count as hangs, and overlap with other faults. */
         set_number(server, "log.dir.hang.timeout.ms", 400 * (int64_t)(run->seed % 4));
@@ -552,6 +556,7 @@ void server_wipe(struct server *server)
     faults_disk_set_dir_lost(server, false); /* The disks are new. */
     sim_disk_remove(server->node, SERVER_METADATA_DIR);
     sim_disk_remove(server->node, "/data/b");
+    sim_disk_remove(server->node, SERVER_STATE_FILE); /* The operator accepts them. */
 }
 
 /* Returns the kind of crash to simulate. After a failed fsync, a process kill becomes a reboot,
@@ -612,6 +617,7 @@ void server_stop(struct server *server)
 
 void server_free(struct server *server)
 {
+    missing_disks_stop_substitute(server);
     if (server->broker != NULL) {
         sim_node_crash(server->node, SIM_KILL);
         free_broker(server);

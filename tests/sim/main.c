@@ -35,6 +35,7 @@ struct arguments {
     bool hung_disk;
     bool restores;
     bool epoch_jumps;
+    bool missing_disks;
     bool damage;
     bool stop;
     bool phases;
@@ -104,6 +105,7 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
+          "  --missing-disks  boot servers without their disks (default: 7 of every 37 seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n"
           "  --exemptions   print every exemption of the checkers, with its count and reason\n",
@@ -137,6 +139,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
+        {"--missing-disks", &a->missing_disks},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
@@ -255,6 +258,8 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu restored copies", (unsigned long long)t->restores);
     printf("; %llu elections with an unavoidable loss", (unsigned long long)t->lossy_elections);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
+    printf("; %llu boots without a disk, %llu quorums of empty controllers",
+           (unsigned long long)t->boots_without_disk, (unsigned long long)t->false_quorums);
     printf("; %llu undeletes", (unsigned long long)t->undeletes);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
@@ -287,6 +292,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.damage = a->damage;
     options.disaster = a->disaster;
     options.epoch_jumps = a->epoch_jumps;
+    options.missing_disks = a->missing_disks;
     options.restores = a->restores;
     options.disk_loss = a->disk_loss;
     options.unsynced = a->unsynced;

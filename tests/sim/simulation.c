@@ -10,6 +10,7 @@
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
+#include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/disaster.h"
@@ -38,6 +39,8 @@ enum {
     DIR_MOVES_EVERY_SEEDS = 5,
     UNDELETE_PERIOD_SEEDS = 31,
     UNDELETE_SEEDS = 5,
+    MISSING_DISKS_PERIOD_SEEDS = 37,
+    MISSING_DISKS_SEEDS = 7,
     UNSYNCED_EVERY_SEEDS = 19,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
     RESTORES_EVERY_SEEDS = 7
@@ -373,6 +376,8 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
+    run->misses_disks =
+        options->missing_disks || options->seed % MISSING_DISKS_PERIOD_SEEDS < MISSING_DISKS_SEEDS;
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
@@ -602,6 +607,10 @@ static void run_phases(struct simulation *run)
         metadata_damage_begin(run);
         if (run->epoch_jumps) {
             epoch_jumps_begin(run);
+        }
+        /* These two scenarios decide themselves when a server is down. */
+        if (run->misses_disks && run->healing == NULL && run->disaster == NULL) {
+            missing_disks_begin(run);
         }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         int64_t for_ms = 2000 + random_below(run, max_ms);

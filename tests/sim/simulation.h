@@ -59,6 +59,9 @@ struct server {
     struct sim_node *node;
     struct broker_settings *settings;
     struct broker *broker; /* NULL while the server is down. */
+    /* The process that runs while the server lacks its disks (faults/missing_disks.c), or NULL. */
+    struct broker *substitute;
+    struct broker_settings *substitute_settings;
     int32_t id;
     int incarnation; /* Incremented at every start. */
     char host[24];
@@ -242,6 +245,8 @@ struct simulation {
     bool hung_disk;     /* The only fault is a hung or slow disk. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
+    bool misses_disks;  /* Servers boot without their disks. */
+    int servers_without_disks;
     struct restores *restores;
     bool reassigns;        /* A workload or self-healing reassigns partitions. */
     bool elects_uncleanly; /* The run has the unclean election workload. */
@@ -315,6 +320,7 @@ struct simulation_options {
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool damage;                               /* Damage batches with every seed. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
+    bool missing_disks;                        /* Boot without disks with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
     bool disk_loss;                            /* Wipe disks often. */

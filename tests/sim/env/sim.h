@@ -196,6 +196,8 @@ bool sim_disk_evict(struct sim_node *node, const char *path);
 void sim_disk_make_unreadable(struct sim_node *node, const char *path, int64_t at, int64_t size);
 /* Durably removes a file or directory tree. */
 void sim_disk_remove(struct sim_node *node, const char *path);
+/* Durably renames an existing file or directory to a free name. */
+void sim_disk_rename(struct sim_node *node, const char *from, const char *to);
 /* Calls `each` with the full path of every file under `path`, depth first and sorted by name. */
 void sim_disk_walk(const struct sim_node *node, const char *path,
                    void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),

@@ -559,6 +559,19 @@ void sim_disk_remove(struct sim_node *node, const char *path)
     }
 }
 
+void sim_disk_rename(struct sim_node *node, const char *from, const char *to)
+{
+    char from_name[256];
+    char to_name[256];
+    struct sim_inode *from_dir = sim_disk_parent(&node->disk, from, from_name, sizeof from_name);
+    struct sim_inode *to_dir = sim_disk_parent(&node->disk, to, to_name, sizeof to_name);
+    ASSERT(from_dir != NULL && to_dir != NULL && sim_dir_find(&to_dir->now, to_name) == NULL);
+    sim_disk_move(&node->disk, from_dir, from_name, to_dir, to_name,
+                  sim_dir_find(&from_dir->now, from_name));
+    sim_disk_sync_dir(&node->disk, from_dir);
+    sim_disk_sync_dir(&node->disk, to_dir);
+}
+
 static void walk_inode(const struct sim_inode *inode, const char *path,
                        void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),
                        void *ctx)

@@ -1,5 +1,5 @@
 /* Damages the files that hold no records: flips a bit of one, truncates it or deletes it, on
- * running and on stopped servers.
+ * running and on stopped servers. Sometimes it deletes all files with one suffix.
  *
  * Such damage must have no visible effect, unless the log has also lost its segment. No server is
  * protected from it. */
@@ -11,7 +11,7 @@
 #include "common/base/crc32c.h"
 #include "tests/sim/simulation.h"
 
-enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6 };
+enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6, CLEANUP_PERCENT = 20 };
 
 enum partner { NO_PARTNER, HAS_COPY, HAS_CHECKSUM, CONFIRMS_BATCHES };
 
@@ -159,9 +159,51 @@ static void damage_file(struct server *server, const char *path)
     count_fault(run, FAULT_DERIVED_FILE);
 }
 
+struct cleanup {
+    struct server *server;
+    const char *suffix;
+    struct bytes paths; /* NUL-terminated, one after another */
+};
+
+static void add_if_matching(void *ctx, const char *path, UNUSED const uint8_t *data,
+                            UNUSED size_t size)
+{
+    struct cleanup *cleanup = ctx;
+    const char *suffix = strrchr(path, '.');
+    if (suffix == NULL || strcmp(suffix, cleanup->suffix) != 0) {
+        return;
+    }
+    char original[PATH_BYTES];
+    snprintf(original, sizeof original, "%.*s", (int)(suffix - path), path);
+    if (strcmp(suffix, ".tmp") != 0 || equals_copy(cleanup->server, original, path)) {
+        bytes_append(&cleanup->paths, path, strlen(path) + 1);
+    }
+}
+
+/* An operator's cleanup job removes every file of a kind that is garbage in Apache Kafka, or that
+ * Kafka rebuilds. The files named *.deleted confirm batches, as in choose_of_pair(). */
+static void remove_by_pattern(struct server *server)
+{
+    static const char *const suffixes[] = {".tmp", ".index", ".timeindex", ".snapshot", ".deleted", ".deleted"};
+    struct simulation *run = server->simulation;
+    int64_t count = run->fault_kinds & (1U << FAULT_FLIP) ? 4 : (int64_t)ARRAY_LENGTH(suffixes);
+    struct cleanup cleanup = {.server = server, .suffix = suffixes[random_below(run, count)]};
+    sim_disk_walk(server->node, "/data", add_if_matching, &cleanup);
+    for (size_t at = 0; at < cleanup.paths.size; at += strlen((char *)cleanup.paths.data + at) + 1) {
+        sim_disk_remove(server->node, (char *)cleanup.paths.data + at);
+    }
+    sim_note(run->sim, "server %d: deleted *%s", server->id, cleanup.suffix);
+    count_fault(run, FAULT_DERIVED_FILE);
+    bytes_free(&cleanup.paths);
+}
+
 void faults_damage_derived_files(struct server *server)
 {
     struct simulation *run = server->simulation;
+    if (random_chance(run, CLEANUP_PERCENT)) {
+        remove_by_pattern(server);
+        return;
+    }
     for (int64_t left = 1 + random_below(run, FILES_PER_FAULT_MAX); left > 0; left--) {
         struct choice choice = {.run = run,
                                 .kind = &kinds[random_below(run, sizeof kinds / sizeof *kinds)]};

@@ -289,6 +289,9 @@ static void await_voter(void *ctx)
 
 void faults_wipe(struct simulation *run)
 {
+    if (run->servers_without_disks > 0) {
+        return;
+    }
     if (run->dynamic) {
         voters_wipe(run);
         return;
