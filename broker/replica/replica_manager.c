@@ -110,12 +110,17 @@ static void on_log_damaged(void *ctx, struct log *log UNUSED)
     repair_start(ctx);
 }
 
-/* Each replica applies retention independently. A new log start offset reaches the other replicas
- * through the next Fetch request or response. */
+/* The leader applies retention, and its followers adopt the log start offset from their next Fetch
+ * response. What a follower deleted by itself would be deleted everywhere once it was elected. The
+ * exception is a full disk, which stops the fetches that would free it. */
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
-    log_apply_retention(replica->log, replica->high_watermark);
+    bool may_delete = replica->leading || log_dir_full(replica->dir);
+    if (!may_delete && start == log_assigned_end(replica->log)) {
+        log_roll(replica->log); /* The active segment has only deleted records. */
+    }
+    log_apply_retention(replica->log, may_delete ? replica->high_watermark : start);
     if (log_start(replica->log) == start) {
         return;
     }
