@@ -82,7 +82,7 @@ struct validation_job *validation_job_new(struct request *request,
     job->client = scheduler_client_ref(request->client);
     job->done = done;
     job->frame = buf_ref(request->frame);
-    job->now_ms = env_wall_ms(job->api->env);
+    job->now_ms = env_latest_ms(job->api->env);
     list_push(&job->api->validations, &job->node);
     return job;
 }

@@ -428,7 +428,7 @@ static bool validate_part(const struct produce_part *part, const struct log_conf
                           size_t budget, struct validation_result *result)
 {
     struct request *request = part->produce->request;
-    int64_t now_ms = env_wall_ms(request->api->env);
+    int64_t now_ms = env_latest_ms(request->api->env);
     size_t offset = frame_offset(part);
     size_t size = (size_t)part->in->records.size;
     uint8_t *data = request->frame->data + offset;

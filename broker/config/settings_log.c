@@ -25,6 +25,12 @@ const struct setting_def table_log[] = {
     NUMBER("default.replication.factor", INT, "1", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of a new topic if the request to create the topic does not "
            "specify one."),
+    NUMBER(
+        "clock.confirmed.time.ms", LONG, "0", 0, INT64_MAX / 2, "ms", IMPLEMENTED,
+        CLUSTER | OURS | UNLISTED,
+        "States the current Unix time. A node whose wall clock is in doubt trusts it again if it "
+        "is within a minute of this value, unless most nodes have another time. Each value takes "
+        "effect once."),
     TEXT("delete.topic.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether clients may delete topics with the DeleteTopics API."),
     NUMBER("deleted.topic.retention.ms", LONG, NULL, 0, INT64_MAX / 2, "ms", IMPLEMENTED,

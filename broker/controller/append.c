@@ -81,7 +81,7 @@ bool controller_apply_record(const struct controller *controller, struct image *
                 records->invalid_type);
     } else if (image_apply_record(image, NULL, record.data, (size_t)record.size,
                                   image_offset(image) + 1, controller->epoch,
-                                  env_wall_ms(controller->env), &text) == ERR_NONE) {
+                                  env_timestamp_ms(controller->env), &text) == ERR_NONE) {
         return true;
     }
     counters_add(controller->env->counters, COUNTER_METADATA_ERRORS, 1);
@@ -115,7 +115,7 @@ static void track_uncommitted(struct controller *controller, struct image *image
 {
     ASSERT(last_offset > controller->appended_offset);
     /* The log also has control records, which the controller's image has not counted. */
-    image_set_position(image, last_offset, controller->epoch, env_wall_ms(controller->env));
+    image_set_position(image, last_offset, controller->epoch, env_timestamp_ms(controller->env));
     controller_discard_image(controller, controller->image);
     controller->image = image;
     struct uncommitted_batch *appended = mem_zalloc(sizeof *appended);

@@ -165,7 +165,7 @@ void block_principal_handle(struct controller *controller, struct api_call *call
     } else if (is_blocked == request->unblock && !request->validate_only) {
         const char *caller = call->client_principal;
         const char *value =
-            arena_printf(call->arena, "%" PRId64 " %s", env_wall_ms(controller->env),
+            arena_printf(call->arena, "%" PRId64 " %s", env_timestamp_ms(controller->env),
                          caller != NULL && strlen(caller) <= PRINCIPAL_MAX_BYTES ? caller : "");
         int64_t offset = controller->writer.next_offset(controller->writer.ctx);
         stored_table_put(records, STORED_BLOCKED_PRINCIPALS, principal, is_blocked ? NULL : value);

@@ -45,7 +45,7 @@ static bool prepare_index(struct controller *controller, enum kafka_error *error
 /* Returns the time `period_ms` from now, but no later than `limit_ms`. */
 static int64_t time_after(const struct controller *controller, int64_t period_ms, int64_t limit_ms)
 {
-    int64_t at_ms = env_deadline_ms(env_wall_ms(controller->env), period_ms);
+    int64_t at_ms = env_deadline_ms(env_timestamp_ms(controller->env), period_ms);
     return at_ms < limit_ms ? at_ms : limit_ms;
 }
 
@@ -150,7 +150,7 @@ static struct image_token build_token(struct controller *controller, struct api_
                                 .requester = call->client_principal,
                                 .renewers = renewers,
                                 .renewer_count = request->renewers.count,
-                                .issue_ms = env_wall_ms(controller->env),
+                                .issue_ms = env_timestamp_ms(controller->env),
                                 .expiry_ms = time_after(controller, config->expiry_time_ms, max_ms),
                                 .max_ms = max_ms};
 }
@@ -229,7 +229,8 @@ static int64_t set_expiry(struct controller *controller, struct api_call *call,
     changed.expiry_ms = time_after(controller, period_ms, token->max_ms);
     add_token_record(records, &changed, call->arena);
     controller_audit(controller, call, "set delegation token %s of %s to expire in %" PRId64 " ms",
-                     token->id, token->owner, changed.expiry_ms - env_wall_ms(controller->env));
+                     token->id, token->owner,
+                     changed.expiry_ms - env_timestamp_ms(controller->env));
     return changed.expiry_ms;
 }
 
@@ -249,7 +250,7 @@ void renew_delegation_token_handle(struct controller *controller, struct api_cal
     if (token == NULL) {
         return;
     }
-    if (image_token_is_expired(token, env_wall_ms(controller->env))) {
+    if (image_token_is_expired(token, env_timestamp_ms(controller->env))) {
         response->error_code = KAFKA_DELEGATION_TOKEN_EXPIRED;
     } else if (!may_change(token, call->client_principal)) {
         response->error_code = KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
@@ -279,11 +280,11 @@ void expire_delegation_token_handle(struct controller *controller, struct api_ca
     if (!may_change(token, call->client_principal)) {
         response->error_code = KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH;
     } else if (request->expiry_time_period_ms < 0) {
-        response->expiry_timestamp_ms = env_wall_ms(controller->env);
+        response->expiry_timestamp_ms = env_timestamp_ms(controller->env);
         add_removal_record(controller, records, token->id);
         controller_audit(controller, call, "deleted delegation token %s of %s", token->id,
                          token->owner);
-    } else if (image_token_is_expired(token, env_wall_ms(controller->env))) {
+    } else if (image_token_is_expired(token, env_timestamp_ms(controller->env))) {
         response->error_code = KAFKA_DELEGATION_TOKEN_EXPIRED;
     } else {
         response->expiry_timestamp_ms =
@@ -298,7 +299,7 @@ static bool sweep_tokens(struct controller *controller)
     const struct image_token *token =
         image_token_after(controller->image, controller->token_sweep_after);
     for (int count = 1; token != NULL; count++) {
-        if (image_token_is_expired(token, env_wall_ms(controller->env))) {
+        if (image_token_is_expired(token, env_expiry_ms(controller->env))) {
             add_removal_record(controller, &records, token->id);
         }
         if (count == SWEEP_TOKENS_MAX) {

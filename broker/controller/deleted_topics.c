@@ -149,7 +149,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
                               .deleted_by = wire_str(arena_printf(
                                   &arena, "%.*s", PRINCIPAL_CHARS_MAX,
                                   call->client_principal != NULL ? call->client_principal : "")),
-                              .deleted_ms = env_wall_ms(controller->env),
+                              .deleted_ms = env_timestamp_ms(controller->env),
                               .deleted_offset = image_offset(image) + 1,
                               .retention_ms = hold_time_ms(controller, topic)};
     struct held_topic_state state = {0};
@@ -249,7 +249,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     int64_t cluster_ms = cluster_retention_ms(controller);
     int64_t kept = 0;
     FOR_EACH_ITEM(entry, list) {
-        bool is_expired = expiry_ms(&entry->topic, cluster_ms) <= env_wall_ms(controller->env);
+        bool is_expired = expiry_ms(&entry->topic, cluster_ms) <= env_expiry_ms(controller->env);
         kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
         /* Unless the room is needed now, many expired topics are spread over several checks. */
         if (is_crowded ? is_expired || kept > KEPT_PARTS

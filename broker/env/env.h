@@ -24,8 +24,21 @@ struct env_file;
 
 /* Returns monotonic time in milliseconds. The value is constant during a callback. */
 int64_t env_now_ms(const struct env *env);
-/* Returns Unix time in milliseconds. The value can jump, but is constant during a callback. */
+/* Returns Unix time in milliseconds. The value can jump, but is constant during a callback. It can
+ * be wrong by years, so nothing may be deleted because of it; use the next functions. */
 int64_t env_wall_ms(const struct env *env);
+/* Returns the Unix time by which anything expires. It is the wall clock's while that is trusted,
+ * and otherwise the last trusted time plus monotonic time (trusted_clock.h). A node that has never
+ * had a trusted time counts from 0. */
+int64_t env_expiry_ms(const struct env *env);
+/* Returns the Unix time to store with anything that expires later. It exceeds env_expiry_ms() only
+ * after a start, while the node cannot tell how long it was stopped. */
+int64_t env_timestamp_ms(const struct env *env);
+/* Returns the later of env_wall_ms() and env_timestamp_ms(). A client's clock may agree with
+ * either. */
+int64_t env_latest_ms(const struct env *env);
+/* Returns true while a node that has started waits for a comparison with its peers' clocks. */
+bool env_clock_is_unchecked(const struct env *env);
 /* Returns the CPU time that the calling thread has used, in microseconds. Worker threads may call
  * this too. In the simulator it is always 0. */
 int64_t env_thread_cpu_us(const struct env *env);
@@ -430,13 +443,15 @@ struct env {
     struct logger *logger;
     int64_t now_ms;
     int64_t wall_ms;
-    int64_t (*thread_cpu_us)(void); /* May be NULL. */
-    int64_t (*stopwatch_us)(void);  /* May be NULL. */
-    int64_t callback_start_us;      /* The stopwatch's value when now_ms was last updated. */
-    struct counters *counters;      /* See metrics/counters.h. The server owns them. */
-    struct scheduler *scheduler;    /* See scheduler.h. The implementation owns it. */
-    struct memory_budget *memory;   /* See memory/budget.h. NULL if memory is not limited. */
-    int64_t usable_memory_bytes;    /* The machine's memory or the process's limit; 0 if unknown. */
+    int64_t suspended_ms; /* The time for which the machine slept, which now_ms does not count. */
+    const struct trusted_clock *trusted_clock; /* The server owns it. NULL trusts wall_ms. */
+    int64_t (*thread_cpu_us)(void);            /* May be NULL. */
+    int64_t (*stopwatch_us)(void);             /* May be NULL. */
+    int64_t callback_start_us;    /* The stopwatch's value when now_ms was last updated. */
+    struct counters *counters;    /* See metrics/counters.h. The server owns them. */
+    struct scheduler *scheduler;  /* See scheduler.h. The implementation owns it. */
+    struct memory_budget *memory; /* See memory/budget.h. NULL if memory is not limited. */
+    int64_t usable_memory_bytes;  /* The machine's memory or the process's limit; 0 if unknown. */
     /* Runs after each update of now_ms, before the callback that sees the new time, so that a stall
      * of this process is accounted for before any deadline is compared with it. It may only adjust
      * times. May be NULL. */

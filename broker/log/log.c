@@ -304,7 +304,9 @@ struct log_view log_view_of(const struct log *log)
                              .segment_count = log->segment_count,
                              .start_offset = log->local_start,
                              .size_bytes = log->bytes,
-                             .now_ms = env_wall_ms(log->env)};
+                             .now_ms = env_expiry_ms(log->env),
+                             .latest_ms = env_latest_ms(log->env),
+                             .monotonic_ms = env_now_ms(log->env)};
 }
 
 bool log_is_truncating(const struct log *log)

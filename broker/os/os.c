@@ -44,13 +44,20 @@ int64_t os_monotonic_us(void)
 
 void os_update_clock(struct os *os)
 {
+    enum { SLEEP_MIN_MS = 100 };
     int64_t previous_start_us = os->env.callback_start_us;
     os->env.callback_start_us = os_monotonic_us();
     os_turn_monitor_check(os, previous_start_us);
     int64_t now = os->env.callback_start_us / 1000;
     ASSERT(now >= os->env.now_ms);
+    int64_t expected_wall_ms = os->env.wall_ms + now - os->env.now_ms;
     os->env.now_ms = now;
     os->env.wall_ms = clock_us(CLOCK_REALTIME) / 1000;
+    /* A sleep looks like a jump forward, so the third clock need not be read at other times. */
+    if (os->env.wall_ms - expected_wall_ms > SLEEP_MIN_MS) {
+        int64_t boot_us = clock_us(CLOCK_BOOTTIME);
+        os->env.suspended_ms = MAX(os->env.suspended_ms, (boot_us - os_monotonic_us()) / 1000);
+    }
     if (os->env.on_clock_update != NULL) {
         os->env.on_clock_update(os->env.clock_ctx);
     }

@@ -76,10 +76,10 @@ bool quorum_append_leader_change(struct quorum *quorum)
     struct batch_builder batch;
     batch_builder_init(&batch);
     batch.flags = BATCH_CONTROL;
-    quorum_batch_add_leader_change(&batch, env_wall_ms(quorum->env), quorum);
+    quorum_batch_add_leader_change(&batch, env_timestamp_ms(quorum->env), quorum);
     if (voters != NULL) {
         ASSERT(version > 0);
-        quorum_batch_add_voters(&batch, env_wall_ms(quorum->env), version, voters);
+        quorum_batch_add_voters(&batch, env_timestamp_ms(quorum->env), version, voters);
     }
     enum err error = append_batch(quorum, &batch, &offset, &text);
     if (error != ERR_NONE) {
@@ -106,7 +106,7 @@ bool quorum_append_voters(struct quorum *quorum, int16_t version,
     struct batch_builder batch;
     batch_builder_init(&batch);
     batch.flags = BATCH_CONTROL;
-    quorum_batch_add_voters(&batch, env_wall_ms(quorum->env), version, set);
+    quorum_batch_add_voters(&batch, env_timestamp_ms(quorum->env), version, set);
     enum err error = append_batch(quorum, &batch, offset, &text);
     if (error != ERR_NONE) {
         quorum_fail(quorum, error, &text);
@@ -134,8 +134,8 @@ enum err quorum_append(struct quorum *quorum, int32_t epoch, const struct quorum
     for (size_t i = 0; i < count; i++) {
         ASSERT(records[i].data != NULL || records[i].size_bytes == 0);
         struct wire_bytes value = {records[i].data, (int32_t)records[i].size_bytes};
-        batch_builder_add(&batch, env_wall_ms(quorum->env), (struct wire_bytes){NULL, -1}, value,
-                          NULL, 0);
+        batch_builder_add(&batch, env_timestamp_ms(quorum->env), (struct wire_bytes){NULL, -1},
+                          value, NULL, 0);
     }
     size_t size = batch_builder_size(&batch);
     if (size > QUORUM_BATCH_BYTES_MAX) {

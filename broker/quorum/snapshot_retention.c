@@ -172,7 +172,7 @@ static bool exceeds_retention_ms(const struct quorum *quorum,
                                  const struct quorum_snapshot *snapshot)
 {
     int64_t retention_ms = quorum->config.retention_ms;
-    return retention_ms >= 0 && env_wall_ms(quorum->env) - snapshot->timestamp_ms > retention_ms;
+    return retention_ms >= 0 && env_expiry_ms(quorum->env) - snapshot->timestamp_ms > retention_ms;
 }
 
 static bool exceeds_retention_bytes(const struct quorum *quorum)

@@ -176,7 +176,7 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
     job->content.epoch = job->snapshot.id.epoch;
-    job->content.now_ms = env_wall_ms(quorum->env);
+    job->content.now_ms = env_timestamp_ms(quorum->env);
     job->new_bytes = quorum->generator.new_bytes;
     const struct quorum_voters_entry *voters =
         quorum_history_at(&quorum->history, quorum->listener.next_offset - 1);

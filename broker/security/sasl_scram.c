@@ -58,7 +58,7 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
         problem = "delegation tokens are disabled; set delegation.token.secret.key on every node";
     } else if (token == NULL) {
         problem = "no delegation token has this id; it was removed, or has only just been created";
-    } else if (image_token_is_expired(token, context->wall_ms)) {
+    } else if (image_token_is_expired(token, context->timestamp_ms)) {
         problem = "the delegation token has expired; create another";
     } else if (strncmp(token->owner, "User:", strlen("User:")) != 0) {
         problem = "the owner of the delegation token is not of type User";
@@ -72,7 +72,7 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
     mem_free(exchange->token_requester);
     exchange->token_requester = mem_strdup(token->requester);
     exchange->lifetime_ms =
-        token->expiry_ms > context->wall_ms ? token->expiry_ms - context->wall_ms : 1;
+        token->expiry_ms > context->timestamp_ms ? token->expiry_ms - context->timestamp_ms : 1;
     delegation_token_hmac(secret_key, token->id, scram->token_hmac);
     *credential = (struct image_scram){
         .iterations = SCRAM_MIN_ITERATIONS,

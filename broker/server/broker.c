@@ -12,6 +12,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/authorizer.h"
+#include "broker/server/clock_check.h"
 #include "broker/server/formatted_dirs.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape.h"
@@ -149,6 +150,7 @@ void broker_free(struct broker *broker)
     startup_check_free(broker);
     format_free(broker);
     formatted_dirs_free(broker);
+    clock_check_free(broker);
     memory_budget_close(broker->env);
     mem_free(broker);
 }

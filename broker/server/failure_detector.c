@@ -13,6 +13,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/rpc/node_client.h"
+#include "broker/server/clock_check.h"
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
@@ -103,6 +104,9 @@ static void on_response(void *ctx, const struct client_result *reply)
     const struct ping_response *response = reply->response;
     self->is_in_flight = false;
     self->is_unsupported = reply->not_sent && reply->error == ERR_UNSUPPORTED;
+    if (self->is_unsupported) {
+        clock_check_on_response(broker, self->leader_epoch, NULL);
+    }
     if (reply->error != ERR_NONE || response->error_code != KAFKA_NONE ||
         broker->phase >= BROKER_STOPPING) {
         return; /* The quorum's own requests log why the leader is unreachable. */
@@ -115,6 +119,7 @@ static void on_response(void *ctx, const struct client_result *reply)
     self->leader.timeout_ms = response->timeout_ms;
     self->leader.response_ms = env_now_ms(broker->env);
     quorum_on_ping_response(broker->quorum, self->leader_epoch);
+    clock_check_on_response(broker, self->leader_epoch, response);
     if (response->session_timeout_ms > 0) {
         renew_lease(broker, self->sent_ms, response->session_timeout_ms);
     } else {
@@ -166,6 +171,7 @@ static void send_ping(struct broker *broker)
                               .timeout_ms = own_timeout_ms(broker),
                               .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
     own_principals_describe(broker, &self->request);
+    clock_check_fill_ping(broker, &self->request);
     self->is_in_flight = true;
     self->sent_ms = env_now_ms(broker->env);
     int32_t timeout_ms = allow_for_delays(broker, 2 * PING_TIMEOUT_MS) / 2;
@@ -200,17 +206,9 @@ static void on_timer(struct env_timer *timer)
     controller_node_reported(broker->controller, &own, own.principals.items[0].data);
 }
 
-static bool is_only_node(const struct broker *broker)
-{
-    const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
-    size_t own_brokers = image_broker(broker->image, broker->node_id) != NULL;
-    return voters->count == 1 && voters->voters[0].id == broker->node_id &&
-           image_broker_count(broker->image) == own_brokers;
-}
-
 void failure_detector_update(struct broker *broker)
 {
-    if (broker->phase >= BROKER_STOPPING || is_only_node(broker)) {
+    if (broker->phase >= BROKER_STOPPING || server_is_only_node(broker)) {
         return;
     }
     if (!env_timer_armed(&broker->failure_detector.timer)) {
@@ -258,6 +256,7 @@ void failure_detector_handle_ping(void *ctx, struct request *request)
         response->session_timeout_ms = controller_broker_pinged(
             broker->controller, ping->node_id, ping->broker_epoch, ping->timeout_ms);
         controller_node_reported(broker->controller, ping, request->context.principal->text);
+        clock_check_answer_ping(broker, request, response);
         response->broker_epoch = broker->registration.broker_epoch;
         response->timeout_ms = own_timeout_ms(broker);
         broker->failure_detector.pinged_ms = env_now_ms(broker->env);

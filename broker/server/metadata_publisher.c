@@ -14,6 +14,7 @@
 #include "broker/rpc/batch.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/security/authorizer.h"
+#include "broker/server/clock_check.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
@@ -260,6 +261,7 @@ static void finish_publication(struct publication *p, enum outcome outcome)
     if (outcome == DONE && broker->phase < BROKER_STOPPING) {
         endpoint_reachability_update(broker, &p->changes);
         failure_detector_update(broker);
+        clock_check_update(broker);
         log_position_report_on_metadata(broker, &p->changes);
         broker_lifecycle_image_changed(broker);
         controller_registration_update(broker);

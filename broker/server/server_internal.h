@@ -152,6 +152,7 @@ struct broker {
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
     struct failure_detector failure_detector;
+    struct clock_check *clock_check; /* NULL until the directories are formatted. */
     struct own_principals own_principals;
     struct list probes;           /* Liveness probes in progress. */
     int64_t probes_held_until_ms; /* No probe fences a broker before this time. */
@@ -218,6 +219,15 @@ void server_begin_serving(struct broker *broker);
 static inline struct log_dir *server_metadata_dir(const struct broker *broker)
 {
     return broker->dirs[broker->settings->metadata_dir_index];
+}
+
+/* Returns true if the metadata names no other voter or broker. The quorum must be open. */
+static inline bool server_is_only_node(const struct broker *broker)
+{
+    const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
+    size_t own_brokers = image_broker(broker->image, broker->node_id) != NULL;
+    return voters->count == 1 && voters->voters[0].id == broker->node_id &&
+           image_broker_count(broker->image) == own_brokers;
 }
 
 /* Returns the configured path of dirs[i], which need not be open yet. */

@@ -13,6 +13,7 @@
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/authorizer.h"
 #include "broker/security/sasl_server.h"
+#include "broker/server/clock_check.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/formatted_dirs.h"
 #include "broker/server/internal_topics.h"
@@ -344,10 +345,18 @@ static bool listen_all(struct broker *broker)
     return error == ERR_NONE;
 }
 
-static void on_state_file_stored(struct broker *broker)
+static void on_clock_loaded(struct broker *broker)
 {
     if (finish_dir_step(broker) && (broker->sockets.listener_count > 0 || listen_all(broker))) {
         open_quorum(broker);
+    }
+}
+
+static void on_state_file_stored(struct broker *broker)
+{
+    if (finish_dir_step(broker)) {
+        broker->dirs_waiting = 1;
+        clock_check_load(broker, on_clock_loaded);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
+#include "broker/server/clock_check.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/scrape/scrape.h"
@@ -21,7 +22,7 @@ static void on_jobs_drained(void *ctx)
 static void finish_shutdown(struct broker *broker)
 {
     api_statistics_stop(&broker->api);
-    if (!api_drain(&broker->api, on_jobs_drained) ||
+    if (!api_drain(&broker->api, on_jobs_drained) || !clock_check_drain(broker, on_jobs_drained) ||
         !scheduler_drain(broker->env, on_jobs_drained, broker) ||
         !host_limits_stop(broker->sockets.host_limits, on_jobs_drained, broker) ||
         !tier_stop(broker->tier, on_jobs_drained, broker)) {
@@ -141,6 +142,7 @@ void stop_begin(struct broker *broker)
             "stopping%s%s", broker->why[0] != '\0' ? ": " : "", broker->why);
     socket_server_close(&broker->sockets);
     metadata_publisher_finish_start(broker);
+    clock_check_stop(broker);
     stop_cancel_tasks(broker);
     if (broker->replicas == NULL) {
         close_quorum(broker);

@@ -241,7 +241,7 @@ static void choose_start(struct share_partition *p, struct replica *replica)
     } else if (settings->offset_reset == SHARE_RESET_LATEST) {
         activate(p, replica_high_watermark(replica), NULL, 0);
     } else {
-        int64_t since_ms = env_wall_ms(env_of(p)) - settings->offset_reset_duration_ms;
+        int64_t since_ms = env_timestamp_ms(env_of(p)) - settings->offset_reset_duration_ms;
         p->lookup = mem_alloc(sizeof *p->lookup);
         *p->lookup =
             (struct start_lookup){.partition = p,

@@ -400,7 +400,7 @@ static void submit_cluster_task(struct cluster_description *cluster)
     task->cluster = cluster;
     task->image = image_clone(tier->config.image);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
-    task->content.time_ms = env_wall_ms(tier->env);
+    task->content.time_ms = env_timestamp_ms(tier->env);
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
 }
 

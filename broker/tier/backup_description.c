@@ -419,7 +419,7 @@ static void describe_partition(struct description_task *task)
     struct arena *arena = &task->arena;
     struct backup_partition *out = &task->content;
     *out = (struct backup_partition){
-        .time_ms = env_wall_ms(partition->tier->env),
+        .time_ms = env_timestamp_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
         .partition_count = topic->partition_count,
         .replication_factor = (int16_t)(state->replicas.count - state->adding.count),

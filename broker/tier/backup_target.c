@@ -104,7 +104,8 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
     struct log_segment_info local;
     if (!is_sampled && offset < log_end(partition->log) &&
         log_find_segment(partition->log, offset, &local)) {
-        int64_t age_ms = env_wall_ms(env) - MIN(local.first_timestamp_ms, env_wall_ms(env));
+        int64_t age_ms =
+            env_timestamp_ms(env) - MIN(local.first_timestamp_ms, env_timestamp_ms(env));
         status.exposed_since_ms = MIN(status.exposed_since_ms, env_now_ms(env) - age_ms);
     }
     return status;

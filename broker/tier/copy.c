@@ -267,7 +267,7 @@ static void on_start_written(struct remote_request *request, enum err error, con
     upload->indexes[REMOTE_INDEX_TRANSACTION] = slice_of_index(&copy->files.txn_index);
     upload->end_offset = copy->segment.end_offset;
     upload->max_timestamp_ms = copy->segment.max_timestamp_ms;
-    upload->event_timestamp_ms = env_wall_ms(tier->env);
+    upload->event_timestamp_ms = env_timestamp_ms(tier->env);
     upload->broker_id = tier->config.settings->node_id;
     copy->step = COPY_UPLOADING;
     count(copy->partition, COUNTER_REMOTE_COPY_REQUESTS, 1);
@@ -385,9 +385,9 @@ static void on_replayed(struct remote_replay *replay)
 
 /* A timestamp in the future says nothing about a segment's age, and must not keep it local. */
 static bool has_reached_lag(const struct tiered_settings *settings,
-                            const struct log_segment_info *segment, int64_t wall_ms)
+                            const struct log_segment_info *segment, int64_t now_ms)
 {
-    int64_t age_ms = wall_ms - segment->largest_timestamp_ms;
+    int64_t age_ms = now_ms - segment->largest_timestamp_ms;
     return (settings->copy_lag_ms >= 0 && (age_ms >= settings->copy_lag_ms || age_ms < 0)) ||
            (settings->copy_lag_bytes >= 0 && segment->later_bytes >= settings->copy_lag_bytes);
 }
@@ -437,7 +437,7 @@ static bool find_due_segment(const struct tiered_partition *partition,
     }
     return segment->is_closed && segment->end_offset <= stable_offset &&
            (replaces || state.settings->backup_target_ms > 0 ||
-            has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env)));
+            has_reached_lag(state.settings, segment, env_timestamp_ms(partition->tier->env)));
 }
 
 /* Every broker keeps every remote segment in memory. Once that takes half of the room for state,

@@ -137,7 +137,7 @@ static void set_ranges(struct tiered_partition *partition, struct log_damage *ra
         const struct log_damage *old = k < damage->count ? &damage->ranges[k] : NULL;
         bool is_known = old != NULL && old->first_offset == ranges[i].first_offset &&
                         old->next_offset == ranges[i].next_offset && old->state == ranges[i].state;
-        ranges[i].found_ms = is_known ? old->found_ms : env_wall_ms(partition->tier->env);
+        ranges[i].found_ms = is_known ? old->found_ms : env_timestamp_ms(partition->tier->env);
         has_changed |= !is_known;
     }
     if (has_changed) {

@@ -110,9 +110,9 @@ static bool has_expired(const struct tiered_partition *partition,
                         const struct remote_segment *segment)
 {
     const struct log_config *config = log_configuration(partition->log);
-    int64_t wall_ms = env_wall_ms(partition->tier->env);
-    return config->cleanup_delete && config->retention_ms >= 0 && config->retention_ms < wall_ms &&
-           segment->max_timestamp_ms < wall_ms - config->retention_ms;
+    int64_t now_ms = env_expiry_ms(partition->tier->env);
+    return config->cleanup_delete && config->retention_ms >= 0 && config->retention_ms < now_ms &&
+           segment->max_timestamp_ms < now_ms - config->retention_ms;
 }
 
 /* Returns by how much the remote and the local segments together exceed retention.bytes. */
@@ -250,10 +250,9 @@ static const struct unfinished_copy *find_unfinished(const struct tiered_partiti
 static bool may_be_paused(const struct tier *tier, const struct remote_segment *segment)
 {
     const struct image_broker *uploader = image_broker(tier->config.image, segment->broker_id);
-    int64_t wall_ms = env_wall_ms(tier->env);
     return uploader != NULL && uploader->fenced &&
-           segment->event_timestamp_ms > wall_ms - PAUSE_MAX_MS &&
-           segment->event_timestamp_ms < wall_ms + PAUSE_MAX_MS;
+           segment->event_timestamp_ms > env_expiry_ms(tier->env) - PAUSE_MAX_MS &&
+           segment->event_timestamp_ms < env_latest_ms(tier->env) + PAUSE_MAX_MS;
 }
 
 /* Another broker may be copying records again because it has found their segments damaged. Its copy

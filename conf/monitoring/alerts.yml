@@ -46,6 +46,14 @@ groups:
           summary: "{{ $labels.instance }} is more than two minutes behind the metadata log."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmetadatalagging
 
+      - alert: BarnabasClockInDoubt
+        expr: barnabas_clock_in_doubt > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped or disagrees with the other nodes."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockindoubt
+
       - alert: BarnabasOfflinePartitions
         expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 1m

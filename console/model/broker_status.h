@@ -38,6 +38,8 @@ struct slowness {
 
 struct broker_counters;
 
+enum { BROKER_MAX_CLOCKS = 8 };
+
 struct broker_status {
     int64_t response_us; /* The round trip of the latest ApiVersions request. */
     int64_t fastest_us;  /* The fastest such round trip, which approximates the network's. */
@@ -62,6 +64,9 @@ struct broker_status {
     struct tiering_failure remote_storage_failure;
     const char *foreign_owner; /* The other cluster that owns the key prefix, or NULL. */
     enum tiering_skip tiering_skip;
+    /* The ids of the nodes whose clocks the broker knows to be in doubt. */
+    int32_t doubted_clocks[BROKER_MAX_CLOCKS];
+    int32_t doubted_clock_count;
     int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;

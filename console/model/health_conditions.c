@@ -138,6 +138,39 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
 }
 
+/* Controllers send no statistics, so their state comes from the brokers too. */
+static int find_doubted_clocks(const struct model *m, int32_t ids[BROKER_MAX_CLOCKS])
+{
+    int count = 0;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct broker_status *s = broker_status_of(b);
+        FOR_EACH(id, s->doubted_clocks, b->alive ? s->doubted_clock_count : 0) {
+            if (count < BROKER_MAX_CLOCKS && !ARRAY_CONTAINS(ids, count, *id)) {
+                ids[count++] = *id;
+            }
+        }
+    }
+    return count;
+}
+
+static int64_t count_doubted_clocks(const struct model *m)
+{
+    int32_t ids[BROKER_MAX_CLOCKS];
+    return find_doubted_clocks(m, ids);
+}
+
+static void describe_doubted_clocks(const struct model *m, struct model_cause *out)
+{
+    int32_t ids[BROKER_MAX_CLOCKS];
+    int count = find_doubted_clocks(m, ids);
+    text_add(out->what, "the clock%s of node%s", text_plural(count), text_plural(count));
+    for (int i = 0; i < count; i++) {
+        text_add(out->what, "%s %d", i == 0 ? "" : ",", (int)ids[i]);
+    }
+    text_add(out->what, " %s in doubt", count == 1 ? "is" : "are");
+    text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
 static int64_t count_interrupted(const struct model *m)
 {
     return m->interrupted != NULL;
@@ -366,6 +399,17 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
+    [MODEL_REASON_CLOCK] =
+        {.name = "",
+         .severity = MODEL_HEALTH_WARNING,
+         .what = "clocks in doubt",
+         .cause = "after a jump or a disagreement, data expires by the last trusted time",
+         .advice = "correct the clock, or confirm it: barnabas cluster alter-config "
+                   "clock.confirmed.time.ms=$(date +%s000)",
+         .view = "brokers",
+         .unfiltered = true,
+         .count = count_doubted_clocks,
+         .describe = describe_doubted_clocks},
     [MODEL_REASON_CONNECT_UNAVAILABLE] = {.name = "",
                                           .severity = MODEL_HEALTH_WARNING,
                                           .what = "Connect clusters unavailable",

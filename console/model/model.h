@@ -129,6 +129,7 @@ enum model_reason_id {
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
+    MODEL_REASON_CLOCK,        /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_CONNECT_UNAVAILABLE,
     MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */

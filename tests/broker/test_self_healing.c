@@ -803,7 +803,9 @@ static void test_rebalances_on_request(void **state)
     alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
     AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
     assert_int_equal(replicas_on(1), 2);
-    sim_node_wall_offset(node(0)->node, 3600000);
+    for (int32_t id = 0; id <= 3; id++) {
+        sim_node_wall_offset(node(id)->node, 3600000);
+    }
     AWAIT(describe()->goals.count == 0);
 }
 
@@ -1064,6 +1066,7 @@ static void test_reports_a_replica_in_a_directory_that_has_just_failed(void **st
     for (int32_t i = 0; i < 4; i++) {
         reassign(i, "12");
     }
+    sim_run_for(nodes->sim, 1000); /* The limit on moves does not apply to these four. */
     AWAIT(goal(HEALING_REBUILD, 2)->state != NOT_LISTED);
 }
 

@@ -726,7 +726,7 @@ static void total_retention_continues_during_an_outage(void **state)
 static void a_future_timestamp_delays_only_total_retention(void **state)
 {
     (void)state;
-    enum { AHEAD_MS = 3000000 };
+    enum { AHEAD_MS = 59000 }; /* A larger jump would be ignored. */
     struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
     brokers_set_topic_config(t, "t", "message.timestamp.type", "LogAppendTime");
     brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");

@@ -45,12 +45,13 @@ def test_a_node_is_reached_only_through_the_switch():
 
 
 def test_the_clock_of_a_running_node_changes():
-    node = Broker('log.message.timestamp.type=LogAppendTime', own_clock=True).start()
-    for days in 0, 3, -2:
-        node.clock.set_offset(days * DAY_S)
-        node.kcat('-P', '-t', 'days%d' % days, data=b'record\n')
-        appended_ms = int(node.kcat('-C', '-t', 'days%d' % days, '-c', '1', '-f', '%T'))
-        assert round((appended_ms / 1000 - time.time()) / DAY_S) == days
+    node = Broker(own_clock=True).start()
+    with node.connect() as conn:
+        for days in 0, 3, -2:
+            node.clock.set_offset(days * DAY_S)
+            quorum = conn.call('DescribeQuorum', 1, Topics=[{'TopicName': '__cluster_metadata', 'Partitions': [{'PartitionIndex': 0}]}])
+            now_ms = quorum['Topics'][0]['Partitions'][0]['CurrentVoters'][0]['LastCaughtUpTimestamp']
+            assert round((now_ms / 1000 - time.time()) / DAY_S) == days
     assert node.stop() == 0
 
 

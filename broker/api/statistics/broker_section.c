@@ -205,6 +205,9 @@ void statistics_begin_broker(struct statistics_call *call)
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);
+    out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
+                                          sizeof api->statistics.doubted_clocks);
+    out->doubted_clocks.count = api->statistics.doubted_clock_count;
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);

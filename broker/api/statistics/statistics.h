@@ -26,6 +26,8 @@ struct loop_probe {
     } pauses[LOOP_MAX_PAUSES];
 };
 
+enum { STATISTICS_MAX_CLOCKS = 8 };
+
 /* The server sets the first two fields, and zeroes the rest. */
 struct api_statistics {
     int64_t incarnation;
@@ -35,6 +37,9 @@ struct api_statistics {
     int64_t configs_version;
     int64_t security_version;
     struct loop_probe probe;
+    /* The ids of nodes whose clocks are in doubt. The server keeps them up to date. */
+    int32_t doubted_clocks[STATISTICS_MAX_CLOCKS];
+    int32_t doubted_clock_count;
 };
 
 /* Records a change of the committed metadata. */

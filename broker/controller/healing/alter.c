@@ -136,11 +136,12 @@ static void start_goal(struct alteration *self, int32_t broker_id)
                               previous.bytes_per_second != self->request->max_bytes_per_second;
     struct goal_row row = previous;
     if (previous.status == GOAL_DONE) {
-        row = (struct goal_row){.cause = previous.cause, .since_ms = env_wall_ms(controller->env)};
+        row = (struct goal_row){.cause = previous.cause,
+                                .since_ms = env_timestamp_ms(controller->env)};
     }
     row.status = GOAL_REQUESTED;
     row.cause = id.trigger == HEALING_REBUILD ? broker->absence : row.cause;
-    row.updated_ms = MAX(env_wall_ms(controller->env), previous.updated_ms + 1);
+    row.updated_ms = MAX(env_timestamp_ms(controller->env), previous.updated_ms + 1);
     row.absent_ms = broker->absence != CAUSE_NONE ? MAX(broker->absent_ms, 1) : 0;
     row.bytes_per_second = self->request->max_bytes_per_second;
     row_write_goal(self->image, id, &row, self->records);
@@ -180,9 +181,9 @@ static bool set_mark(struct alteration *self, enum stored_table table, const cha
     if (is_set && stored_table_room(self->image, table) <= self->records->count) {
         REFUSE(self, INVALID_REQUEST, "the cluster cannot store more marks; remove some first");
     }
-    int64_t wall_ms = env_wall_ms(self->healing->controller->env);
+    int64_t now_ms = env_timestamp_ms(self->healing->controller->env);
     stored_table_put(self->records, table, key,
-                     is_set ? arena_printf(self->call->arena, "%" PRId64, wall_ms) : NULL);
+                     is_set ? arena_printf(self->call->arena, "%" PRId64, now_ms) : NULL);
     return true;
 }
 

@@ -130,7 +130,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
         return;
     }
     healing_observe(healing);
-    response->now_ms = env_wall_ms(controller->env);
+    response->now_ms = env_timestamp_ms(controller->env);
     response->state = (int8_t)healing->state;
     if (healing->state != HEALING_ACTIVE) {
         response->state_reason =

@@ -96,7 +96,7 @@ void explain_decision(struct healing *healing, const char *fmt, ...)
 {
     struct decision *decision =
         &healing->decisions[healing->decision_count++ % HEALING_MAX_DECISIONS];
-    decision->time_ms = env_wall_ms(healing->controller->env);
+    decision->time_ms = env_timestamp_ms(healing->controller->env);
     va_list args;
     va_start(args, fmt);
     vsnprintf(decision->text.text, sizeof decision->text.text, fmt, args);

@@ -32,7 +32,7 @@ struct goal *goal_of(struct healing *healing, struct goal_id id)
     if (goal == NULL) {
         goal = mem_zalloc(sizeof *goal);
         goal->id = id;
-        goal->first_seen_ms = env_wall_ms(healing->controller->env);
+        goal->first_seen_ms = env_timestamp_ms(healing->controller->env);
         goal->last_move_ms = goal->sampled_ms = healing->observed_ms;
         goal->bytes_per_second = goal->sampled_bytes = -1;
         HASH_ADD_INORDER(hh, healing->goals, id, sizeof id, goal, compare_goals);
@@ -98,7 +98,7 @@ static void load_goal(struct healing *healing, struct goal *goal)
     if (cause != CAUSE_NONE && cause != row->cause &&
         (goal->id.trigger == HEALING_REBUILD || row->status == GOAL_DONE)) {
         /* What an operator decided about one failure does not apply to the next. */
-        goal->first_seen_ms = env_wall_ms(healing->controller->env);
+        goal->first_seen_ms = env_timestamp_ms(healing->controller->env);
         *row = (struct goal_row){.since_ms = goal->first_seen_ms};
     }
     row->cause = cause;
@@ -331,13 +331,13 @@ static void conclude_goal(struct healing *healing, struct goal *goal)
 {
     const struct healing_broker *broker = healing_broker_of(healing, goal->id.broker_id);
     struct goal_row *row = &goal->row;
-    int64_t wall_ms = env_wall_ms(healing->controller->env);
+    const struct env *env = healing->controller->env;
     bool is_unregistered = goal->id.broker_id != NO_BROKER &&
                            image_broker(healing->controller->image, goal->id.broker_id) == NULL;
     if (row->status == GOAL_DONE) {
         goal->is_stored = goal->id.trigger == HEALING_DRAIN
                               ? !is_unregistered
-                              : wall_ms - row->updated_ms < DONE_RETENTION_MS;
+                              : env_expiry_ms(env) - row->updated_ms < DONE_RETENTION_MS;
     } else if (goal->is_stored && is_reached(goal, broker)) {
         if (row->status == GOAL_REQUESTED || row->moves_done > 0 || goal->announced != 0) {
             bool is_back = goal->id.trigger == HEALING_REBUILD && broker->replica_count > 0;
@@ -349,7 +349,7 @@ static void conclude_goal(struct healing *healing, struct goal *goal)
         goal->is_stored = row->status == GOAL_REQUESTED;
         goal->announced = 0;
         row->status = GOAL_DONE;
-        row->updated_ms = wall_ms;
+        row->updated_ms = env_timestamp_ms(env);
     } else if (!goal->is_wanted || (is_unregistered && !trigger_vacates(goal->id.trigger))) {
         goal->is_stored = false;
     }

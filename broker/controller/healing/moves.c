@@ -456,7 +456,7 @@ static bool start_move(struct healing *healing, struct goal *goal,
                              .partition = partition->partition,
                              .broker_id = goal->id.broker_id,
                              .bytes_per_second = goal->row.bytes_per_second,
-                             .started_ms = env_wall_ms(healing->controller->env),
+                             .started_ms = env_timestamp_ms(healing->controller->env),
                              .target_count = planned->target.count};
     snprintf(row.trigger, sizeof row.trigger, "%s", healing_trigger_name((int)goal->id.trigger));
     memcpy(row.target, planned->target.ids, (size_t)row.target_count * sizeof *row.target);

@@ -296,7 +296,7 @@ static void expire_group(struct group *group, struct offset_position *position)
         position->is_set = false;
         return;
     }
-    struct expiry expiry = {.now_ms = env_wall_ms(service->env),
+    struct expiry expiry = {.now_ms = env_expiry_ms(service->env),
                             .retention_start_ms = summary.retention_start_ms};
     expiry.cutoff_ms = expiry.now_ms - service->config.offsets_retention_ms;
     if (list_subscriptions(group, &expiry.subscribed)) {

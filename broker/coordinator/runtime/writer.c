@@ -55,7 +55,7 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
     int64_t owner_id = value != NULL ? memory_owner_id(batch->account) : 0;
     wire_store_be(id, (uint64_t)owner_id, sizeof id);
     struct record_header owner = {wire_str(OWNER_HEADER), {id, sizeof id}};
-    batch_builder_add(&batch->builder, env_wall_ms(batch->shard->coordinator->env),
+    batch_builder_add(&batch->builder, env_timestamp_ms(batch->shard->coordinator->env),
                       (struct wire_bytes){out->bytes.data, key_size},
                       (struct wire_bytes){out->bytes.data + key_size, value_size}, &owner,
                       owner_id != 0);

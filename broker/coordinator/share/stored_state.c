@@ -145,7 +145,7 @@ static void add_record(struct coordinator_batch *batch, int16_t type, struct wir
 void stored_state_add_snapshot(struct coordinator_batch *batch, struct wire_str group_id,
                                const struct stored_state *old, const struct share_state *value)
 {
-    int64_t now_ms = env_wall_ms(batch->shard->coordinator->env);
+    int64_t now_ms = env_timestamp_ms(batch->shard->coordinator->env);
     struct share_snapshot_value snapshot = {
         .snapshot_epoch = old != NULL ? (int32_t)((uint32_t)old->snapshot_epoch + 1) : 0,
         .create_timestamp = old != NULL && value == &old->value ? old->create_timestamp_ms : now_ms,

@@ -71,7 +71,7 @@ static enum kafka_error add_topics(struct transaction *txn, struct memory_accoun
     struct transaction_log_value state = txn->state;
     bool begins = state.transaction_status != TXN_ONGOING;
     if (begins) {
-        state.transaction_start_timestamp_ms = env_wall_ms(txn->shard->service->env);
+        state.transaction_start_timestamp_ms = env_timestamp_ms(txn->shard->service->env);
         state.known_deletion_offset = held_markers_newest_deletion(txn->shard->service);
     }
     state.transaction_status = TXN_ONGOING;

@@ -35,7 +35,7 @@ static enum kafka_error prepare(struct transaction *txn, bool commit, int16_t ve
         state.producer_epoch++;
     }
     if (state.transaction_status != TXN_ONGOING) {
-        state.transaction_start_timestamp_ms = env_wall_ms(service->env);
+        state.transaction_start_timestamp_ms = env_timestamp_ms(service->env);
     }
     state.transaction_status = commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
     state.client_transaction_version = version;

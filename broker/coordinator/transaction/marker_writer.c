@@ -125,7 +125,7 @@ static enum kafka_error append_marker(struct marker_writes *writes,
     struct marker_write *write = arena_alloc(writes->call->arena, sizeof *write);
     write->append = (struct replica_append){.done = on_appended, .ctx = writes};
     write->error = &out->error_code;
-    struct buf *buf = build_marker(marker, env_wall_ms(service->env));
+    struct buf *buf = build_marker(marker, env_timestamp_ms(service->env));
     if (writes->requester != NULL) {
         audit_add(&write->audit, writes->requester,
                   "wrote %s marker for producer %lld (epoch %d) in %s-%d",

@@ -243,7 +243,7 @@ void txn_list(struct transactions *service, struct coordinator_call *call)
     listing->id_slots = arena_array(call->arena, 2 * (size_t)request->producer_id_filters.count,
                                     sizeof *listing->id_slots);
     listing->started_before_ms = request->duration_filter >= 0
-                                     ? env_wall_ms(service->env) - request->duration_filter
+                                     ? env_timestamp_ms(service->env) - request->duration_filter
                                      : INT64_MAX;
     call->state = listing;
     call->cancel = free_listing;

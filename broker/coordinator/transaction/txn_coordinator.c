@@ -69,7 +69,7 @@ static void expire_ids(struct coordinator_turn *turn)
 {
     struct txn_shard *shard = CONTAINER_OF(turn, struct txn_shard, expiry_sweep.turn);
     struct transactions *service = shard->service;
-    int64_t cutoff_ms = env_wall_ms(service->env) - service->config.id_expiration_ms;
+    int64_t cutoff_ms = env_expiry_ms(service->env) - service->config.id_expiration_ms;
     struct coordinator_batch batch = coordinator_batch_of(&shard->base);
     enum kafka_error error = KAFKA_NONE;
     struct transaction *txn;

@@ -19,7 +19,7 @@ bool txn_scan_next(struct transactions *service, struct txn_scan *scan)
     scan->id_count++;
     if (txn->state.transaction_status == TXN_ONGOING || txn_is_prepared(txn)) {
         int64_t start_ms = txn->state.transaction_start_timestamp_ms;
-        int64_t age_ms = start_ms > 0 ? env_wall_ms(service->env) - start_ms : 0;
+        int64_t age_ms = start_ms > 0 ? env_timestamp_ms(service->env) - start_ms : 0;
         scan->oldest_age_ms = age_ms > scan->oldest_age_ms ? age_ms : scan->oldest_age_ms;
         scan->open_count++;
     }

@@ -137,7 +137,8 @@ void txn_free(struct transaction *txn)
 static int64_t deadline_of(struct env *env, const struct transaction_log_value *value)
 {
     int64_t start_ms = value->transaction_start_timestamp_ms;
-    int64_t age_ms = start_ms >= 0 && start_ms < env_wall_ms(env) ? env_wall_ms(env) - start_ms : 0;
+    int64_t age_ms =
+        start_ms >= 0 && start_ms < env_expiry_ms(env) ? env_expiry_ms(env) - start_ms : 0;
     return env_now_ms(env) + value->transaction_timeout_ms - age_ms;
 }
 
@@ -233,7 +234,7 @@ enum kafka_error txn_write(struct txn_shard *shard, struct wire_str id,
         shard->service->transaction_version >= 1 || state.client_transaction_version > 0;
     state.previous_producer_id = has_tags && txn != NULL ? txn->state.producer_id : -1;
     state.next_producer_epoch = -1;
-    state.transaction_last_update_timestamp_ms = env_wall_ms(shard->service->env);
+    state.transaction_last_update_timestamp_ms = env_timestamp_ms(shard->service->env);
     return txn_store(shard, id, state, partitions);
 }
 

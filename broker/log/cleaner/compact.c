@@ -350,7 +350,7 @@ static int64_t next_horizon(const struct compaction *c, const struct batch_filte
     }
     return horizon >= 0 && batch_next_offset(batch) <= c->dirty_offset
                ? horizon
-               : env_deadline_ms(c->now_ms, c->delete_retention_ms);
+               : env_deadline_ms(c->timestamp_ms, c->delete_retention_ms);
 }
 
 /* The placeholder has no producer, so that it does not keep its transaction's marker. */

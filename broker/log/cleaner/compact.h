@@ -29,7 +29,8 @@ struct compaction {
     int64_t start_offset; /* the log start offset */
     int64_t dirty_offset;
     bool read_errors_are_damage;
-    int64_t now_ms; /* Unix time at which the compaction started */
+    int64_t now_ms;       /* env_expiry_ms() when the compaction started */
+    int64_t timestamp_ms; /* env_timestamp_ms() at that time */
     int64_t delete_retention_ms;
     struct removal_rule rule;
     int64_t segment_bytes;

@@ -59,12 +59,14 @@ static double dirty_ratio(const struct cleanable_range *d)
                                : (double)d->dirty_bytes / (double)(d->dirty_bytes + d->clean_bytes);
 }
 
+/* Before the clock is checked, the time for expiry lags. A wait for an absent replica that began at
+ * that time would end too soon (removal.c). */
 static bool may_be_cleaned(const struct log *log)
 {
     return log->config->compacted && arbiter_admits(log, ACCESS_COMPACT, NULL) &&
            log->producers_loaded && !log->producers->damage.found &&
            env_now_ms(log->env) >= log->removal.delayed_until_ms &&
-           log->activity->retention.checkpoint == 0;
+           log->activity->retention.checkpoint == 0 && !env_clock_is_unchecked(log->env);
 }
 
 static bool is_swapping(const struct log *log)
@@ -172,7 +174,8 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     c->dirty_offset = d->dirty_offset;
     c->read_errors_are_damage = log->owner.events->damaged != NULL;
     c->map_end = d->dirty_offset;
-    c->now_ms = env_wall_ms(log->env);
+    c->now_ms = env_expiry_ms(log->env);
+    c->timestamp_ms = env_timestamp_ms(log->env);
     c->delete_retention_ms = log->config->delete_retention_ms;
     c->rule = removal_rule_for(log, d->dirty_offset);
     c->segment_bytes = log->config->segment_bytes;

@@ -286,14 +286,14 @@ int64_t log_removal_wait_ms(const struct log *log)
     const struct removal_record *record = &state_of(log)->record;
     bool waits = log->config->compacted &&
                  max_i64(log->removal.replicas.all, log->local_start) < record->held.end_offset;
-    return waits ? max_i64(env_wall_ms(log->env) - record->waiting.time_ms, 0) : -1;
+    return waits ? max_i64(env_expiry_ms(log->env) - record->waiting.time_ms, 0) : -1;
 }
 
 struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset)
 {
     const struct removal_record *record = &state_of(log)->record;
     int64_t timeout_ms = log->dir->cleaner.config.replica_timeout_ms;
-    int64_t now_ms = env_wall_ms(log->env);
+    int64_t now_ms = env_expiry_ms(log->env);
     int64_t mapped = max_i64(record->mapped_offset, dirty_offset);
     int64_t clean = consumers_need_held(log) ? 0 : log->removal.replicas.all;
     struct removal_rule rule = {.timed_out = clean < record->waiting.end_offset &&

@@ -196,9 +196,12 @@ void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
     if (dir->failed) {
         return;
     }
-    const int64_t fields[HELD_FIELDS] = {env_wall_ms(dir->env), bytes,
-                                         entry->start,          entry->high_watermark,
-                                         entry->recovery_point, entry->first_dirty_offset};
+    const int64_t fields[HELD_FIELDS] = {env_timestamp_ms(dir->env),
+                                         bytes,
+                                         entry->start,
+                                         entry->high_watermark,
+                                         entry->recovery_point,
+                                         entry->first_dirty_offset};
     struct bytes path = {0};
     bytes_printf(&path, "%s" HELD_NAME "%s%x", dir->path, topic, (int)partition,
                  UUID_TEXT(topic_id), (unsigned)partition);

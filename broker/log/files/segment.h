@@ -22,6 +22,8 @@ struct segment {
     int64_t created_ms;      /* Unix time */
     /* Unix time of the last write. Retention uses it if timestamps are missing or too new. */
     int64_t modified_ms;
+    /* The monotonic time of the last write, or of the first retention check if that is unknown. */
+    int64_t unchanged_since_ms;
     /* The monotonic time from which its derived files may be checked again (derived_files.c). */
     int64_t rebuild_after_ms;
     int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */

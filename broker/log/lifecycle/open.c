@@ -73,7 +73,8 @@ static void end_opening(struct log *log)
 static void apply_load(struct log *log, struct load *load)
 {
     for (size_t i = 0; i < load->segment_count; i++) {
-        struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
+        struct segment *segment =
+            segment_from_summary(&load->segments[i], env_timestamp_ms(log->env));
         segment->exists = true;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {

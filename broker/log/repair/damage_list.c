@@ -125,7 +125,7 @@ bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_
          damage->found && i < log_damage_count(log); i++) {
         const struct log_damage *range = log_damage_at(log, i);
         const struct producer *known = producer_table_find(&log->producers->table, producer_id);
-        bool may_be_retry = env_wall_ms(log->env) - range->found_ms < PRODUCER_RETRY_MS &&
+        bool may_be_retry = env_timestamp_ms(log->env) - range->found_ms < PRODUCER_RETRY_MS &&
                             (known == NULL || known->count == 0 ||
                              known->batches[known->count - 1].last_offset < range->first_offset);
         if (range->state == LOG_DAMAGE_SOURCE_UNAVAILABLE && (!is_in_order || may_be_retry)) {
@@ -330,7 +330,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
     entry.range.state = LOG_DAMAGE_REPAIRING;
     entry.range.precedes_segment =
         log_segment_by_base(log, entry.range.next_offset) < log->segment_count;
-    entry.range.found_ms = env_wall_ms(log->env);
+    entry.range.found_ms = env_timestamp_ms(log->env);
     splice_entries(damage_list_of(log), index_from(log, entry.range.first_offset), 0, &entry, 1);
     log->dir->damage_stats.found++;
     /* Nothing else in this segment may be served without a check either. */

@@ -115,7 +115,7 @@ static void placeholder_finished(struct task *task)
     summary.size = BATCH_HEADER_BYTES;
     summary.flushed = true;
     (void)MEM_INSERT(log->segments, log->segment_count, log->segment_capacity, 0);
-    log->segments[0] = segment_from_summary(&summary, env_wall_ms(log->env));
+    log->segments[0] = segment_from_summary(&summary, env_timestamp_ms(log->env));
     log_resize(log, summary.size);
     log->entry->clean = false;
     arbiter_report_change(log, offset);

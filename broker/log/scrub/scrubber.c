@@ -68,7 +68,7 @@ struct position_task {
 
 static int64_t remaining_pause_ms(const struct scrubber *s)
 {
-    int64_t passed_ms = env_wall_ms(s->dir->env) - s->progress.last_completed_ms;
+    int64_t passed_ms = env_timestamp_ms(s->dir->env) - s->progress.last_completed_ms;
     /* A time in the future was written by a wrong clock, and must not stop the scrubber. */
     bool pauses = !s->progress.running && s->progress.last_completed_ms >= 0 && passed_ms >= 0;
     return pauses && passed_ms < s->config.pause_ms ? s->config.pause_ms - passed_ms : 0;
@@ -163,7 +163,7 @@ static void end_pass(struct scrubber *s)
     s->progress.running = false;
     s->progress.total_bytes = s->progress.checked_bytes;
     s->progress.passes_completed++;
-    s->progress.last_completed_ms = env_wall_ms(s->dir->env);
+    s->progress.last_completed_ms = env_timestamp_ms(s->dir->env);
     env_debug(s->dir->env, "the scrubber has checked %" PRId64 " bytes in %s",
               s->progress.checked_bytes, s->dir->path);
     if (s->config.pause_ms >= SAVE_INTERVAL_MS) {

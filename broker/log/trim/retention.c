@@ -264,7 +264,7 @@ static void roll_by_age(struct log *log)
     if (active == NULL || active->size == 0) {
         return;
     }
-    int64_t now = env_wall_ms(log->env);
+    int64_t now = env_timestamp_ms(log->env);
     int64_t since = active->first_timestamp;
     if (since < active->created_ms || since > now) {
         since = active->created_ms;
@@ -377,6 +377,11 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
     log_expire_producers(log);
     set_aside_expire(log);
     position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        if (log->segments[i]->unchanged_since_ms == 0) {
+            log->segments[i]->unchanged_since_ms = env_now_ms(log->env);
+        }
+    }
     roll_by_age(log);
     if (log->activity->retention.checkpoint == 0) {
         /* A roll may have left a segment entirely below the start offset. */

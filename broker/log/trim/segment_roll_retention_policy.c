@@ -41,6 +41,18 @@ static int64_t end_of(const struct log_view *log, size_t i)
                                       : log->segments[i]->end_offset;
 }
 
+static bool has_expired(const struct log_view *log, const struct segment *segment)
+{
+    int64_t retention_ms = log->config->retention_ms;
+    int64_t time_ms = segment_largest_timestamp(segment);
+    time_ms = log->ignores_future ? MIN(time_ms, segment->modified_ms) : time_ms;
+    /* Producers may share a wall clock that is far ahead of the trusted time. Their records would
+     * fill the disk, so that clock counts if the monotonic clock confirms the age. */
+    bool has_aged = segment->unchanged_since_ms > 0 &&
+                    log->monotonic_ms - segment->unchanged_since_ms > retention_ms;
+    return (has_aged ? log->latest_ms : log->now_ms) - time_ms > retention_ms;
+}
+
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)
 {
     int64_t start = log->start_offset;
@@ -48,11 +60,7 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)
         return start;
     }
     for (size_t i = 0; i < log->segment_count; i++) {
-        const struct segment *segment = log->segments[i];
-        int64_t time_ms = segment_largest_timestamp(segment);
-        time_ms =
-            log->ignores_future && segment->modified_ms < time_ms ? segment->modified_ms : time_ms;
-        if (end_of(log, i) > high_watermark || log->now_ms - time_ms <= log->config->retention_ms) {
+        if (end_of(log, i) > high_watermark || !has_expired(log, log->segments[i])) {
             break;
         }
         start = end_of(log, i);

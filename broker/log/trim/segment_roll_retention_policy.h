@@ -13,7 +13,9 @@ struct log_view {
     size_t segment_count;
     int64_t start_offset;
     int64_t size_bytes;
-    int64_t now_ms;      /* Unix time */
+    int64_t now_ms;    /* env_expiry_ms() */
+    int64_t latest_ms; /* env_latest_ms() */
+    int64_t monotonic_ms;
     bool ignores_future; /* For retention, no segment is newer than its last write. */
 };
 

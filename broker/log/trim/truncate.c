@@ -453,7 +453,7 @@ static void truncate_finished(struct task *task)
         return;
     }
     drop_segments_from(log, t->fully ? 0 : t->summary.base_offset);
-    struct segment *segment = segment_from_summary(&t->summary, env_wall_ms(log->env));
+    struct segment *segment = segment_from_summary(&t->summary, env_timestamp_ms(log->env));
     segment->exists = t->exists;
     segment->flushed = false;
     segment->sealed = false;
@@ -507,7 +507,7 @@ static struct set_aside_file *describe_discarded(const struct log *log)
         files[i] = (struct set_aside_file){
             .first_offset = segment->written > 0 ? segment->base_offset : -1,
             .removed_from = log->truncation->offset,
-            .created_ms = env_wall_ms(log->env),
+            .created_ms = env_timestamp_ms(log->env),
             .largest_timestamp_ms = segment_largest_timestamp(segment)};
         if (log->truncation->snapshot != NULL) { /* The log restarts above these records. */
             files[i].removed_from =

@@ -82,7 +82,7 @@ void write_queue_roll(struct log *log, int64_t base_offset)
         active->sealed = true;
         snapshot_on_roll(log, active);
     }
-    log_add_segment(log, segment_new(base_offset, env_wall_ms(log->env)));
+    log_add_segment(log, segment_new(base_offset, env_timestamp_ms(log->env)));
 }
 
 /* Returns the base offset for a new segment, which is the end offset of the previous one. This
@@ -115,7 +115,7 @@ static void roll_over_wide_gap(struct log *log, const struct batch *batch)
         segment_free(active);
         log->segment_count--;
     }
-    log_add_segment(log, segment_new(batch->base_offset, env_wall_ms(log->env)));
+    log_add_segment(log, segment_new(batch->base_offset, env_timestamp_ms(log->env)));
 }
 
 /* Returns false if the batch has to stay in the active segment, although the topic's config asks
@@ -150,8 +150,8 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     roll_over_wide_gap(log, batch);
     struct segment *active = log_active_segment(log);
     int32_t index_interval_bytes = log->config->index_interval_bytes;
-    bool due =
-        active == NULL || policy_should_roll(log->config, active, batch, env_wall_ms(log->env));
+    bool due = active == NULL ||
+               policy_should_roll(log->config, active, batch, env_timestamp_ms(log->env));
     if (due && (active == NULL || admit_roll(log, active, batch))) {
         write_queue_roll(log, next_base(log));
         active = log_active_segment(log);
@@ -163,7 +163,8 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     pending->position = active->size;
     pending->previous_end = active->end_offset;
     segment_append(active, batch, index_interval_bytes);
-    active->modified_ms = env_wall_ms(log->env);
+    active->modified_ms = env_timestamp_ms(log->env);
+    active->unchanged_since_ms = env_now_ms(log->env);
     log_remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log_activate(log)->writer.batches, &pending->node);

@@ -1,5 +1,6 @@
 /* The metrics whose number does not grow with topics or groups. */
 #include "broker/api/fetch_session.h"
+#include "broker/env/trusted_clock.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
@@ -278,6 +279,8 @@ bool scrape_node(struct scrape *scrape)
     samples_add(out, METRIC_BUILD_INFO,
                 samples_label(out, labels, "cluster_id", broker->cluster_id), 1);
     samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
+    const struct trusted_clock *clock = broker->env->trusted_clock;
+    samples_add(out, METRIC_CLOCK_IN_DOUBT, NULL, clock != NULL && clock_is_in_doubt(clock->state));
     add_client_memory(broker->env, out);
     bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
     if (is_open) {

@@ -241,7 +241,7 @@ static void produce(struct remote_wait *wait)
     write->topic_id = metadata->topic_id;
     write->value = (struct wire_bytes){arena_dup(&write->entry.arena, value->data, value->size),
                                        (int32_t)value->size};
-    write->timestamp_ms = env_wall_ms(metadata->env);
+    write->timestamp_ms = env_timestamp_ms(metadata->env);
     wait->phase = WAIT_FOR_RESPONSE;
 }
 
@@ -418,7 +418,7 @@ void remote_log_write(struct remote_log *log, const struct remote_segment *segme
                                    log->topic, log->topic_id, log->partition, *segment};
     record.segment.state = state;
     record.segment.broker_id = metadata->config.settings->node_id;
-    record.segment.event_timestamp_ms = env_wall_ms(metadata->env);
+    record.segment.event_timestamp_ms = env_timestamp_ms(metadata->env);
     remote_record_encode(&record, &wait->value);
     wait->segment_id = segment->id;
     wait->state = state;

@@ -94,7 +94,7 @@ static void finish_loading(struct partition_restore *r)
 static void append_end_marker(struct partition_restore *r, struct txn_marker marker)
 {
     LOCAL_BYTES(batch);
-    marker.timestamp_ms = env_wall_ms(r->tier->env);
+    marker.timestamp_ms = env_timestamp_ms(r->tier->env);
     txn_marker_build(&marker, &batch);
     batch_set_base_offset(batch.data, MAX(log_assigned_end(r->target.log), r->status.end_offset));
     batch_set_leader_epoch(batch.data, r->target.leader_epoch);

@@ -359,7 +359,7 @@ struct restore_request *restore_request_start(struct tier *tier,
                                                   : wire_str(tier->storage.key_prefix),
                                 .cluster_id = r->body.cluster_id,
                                 .source_topic_id = r->body.topic_id,
-                                .started_ms = env_wall_ms(tier->env),
+                                .started_ms = env_timestamp_ms(tier->env),
                                 .on_gap = r->body.on_gap,
                                 .skip_groups = r->body.skip_groups};
     start_request_jobs(r, body != NULL ? &read : &claim, 1);

@@ -10,8 +10,18 @@ request ping_request versions 0 flexible 0- key 20002
   # These serve broker/controller/blocked_principals.c, and 0.9.0 sends neither.
   blocks_offset int64 0- tag 0 0- default -1  # Identifies the list of blocked principals that the sender enforces.
   principals []string 0- tag 1 0-  # The sender's own, on the controller and inter-broker listeners; "" if unknown.
+  # Serves broker/server/clock_check.c. 0.10.0 does not send it.
+  clock clock 0- null 0- tag 2 0- default null
+    state int8 0-  # enum clock_state
+    wall_ms int64 0-
+    echo_ms int64 0-  # steady_ms of this leader's last response, or -1.
 response ping_response versions 0 flexible 0- key 20002
   error_code int16 0-
   session_timeout_ms int32 0-  # The silence that the controller now allows the sender's broker; 0 for a whole session.
   broker_epoch int64 0- default -1  # This and the next field describe the leader's own broker, for its successor.
   timeout_ms int32 0-
+  clock clock 0- null 0- tag 0 0- default null  # Null unless the request has a clock.
+    steady_ms int64 0-  # The leader's monotonic time.
+    vote int8 0-  # enum clock_vote
+    majority_ms int64 0-  # The majority's Unix time, if there is a majority.
+    doubted_ids []int32 0-  # Some of the nodes whose clocks are in doubt.

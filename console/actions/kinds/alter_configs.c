@@ -238,7 +238,7 @@ static bool is_barnabasd_config(const char *key)
                                  "self.healing.fill.mode self.healing.max.bytes.per.second "
                                  "self.healing.max.failed.brokers self.healing.rack.mode "
                                  "self.healing.max.moves.per.broker self.healing.rebuild.mode "
-                                 "self.healing.rebuild.delay.ms",
+                                 "self.healing.rebuild.delay.ms clock.confirmed.time.ms",
                                  key);
 }
 
@@ -789,13 +789,12 @@ static void read_response(struct admin_request *r, const void *body)
 
 static const struct action_ops alter_configs = {.name = "config", SHARED_OPERATIONS};
 ACTION_REGISTER(alter_configs);
-ACTION_KIND(action_log_levels) = {
-    .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
+ACTION_KIND(action_log_levels) = {.name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
 /* The subscription's name is in spec->group, which the journal keeps. */
 ACTION_KIND(action_subscription_config) = {.name = "subscription-config",
-                                                      .arguments = {action_spec_set_group},
-                                                      .parse = parse_changes,
-                                                      SHARED_OPERATIONS};
+                                           .arguments = {action_spec_set_group},
+                                           .parse = parse_changes,
+                                           SHARED_OPERATIONS};
 
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
                                                .parse = parse_changes};

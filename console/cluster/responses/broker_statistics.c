@@ -184,6 +184,10 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     }
     s->read_ms = now_ms;
     read_identity(draft, s, r->broker);
+    s->doubted_clock_count = MIN(r->broker->doubted_clocks.count, BROKER_MAX_CLOCKS);
+    for (int32_t i = 0; i < s->doubted_clock_count; i++) {
+        s->doubted_clocks[i] = r->broker->doubted_clocks.items[i];
+    }
     read_pauses(draft, b, r, now_ms);
     find_blocked_dirs(draft, b, r->broker);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);

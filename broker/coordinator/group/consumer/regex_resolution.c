@@ -116,7 +116,7 @@ static void list_topics(struct coordinator_call *call)
 static bool is_outdated(const struct groups *service, const struct resolved_regex *regex)
 {
     /* A timestamp in the future comes from a coordinator whose clock was ahead. */
-    int64_t now_ms = env_wall_ms(service->env);
+    int64_t now_ms = env_timestamp_ms(service->env);
     int64_t interval_ms = regex->version < service->visible_topics_offset
                               ? REFRESH_MIN_MS
                               : service->config.consumer.regex_refresh_interval_ms;
@@ -217,7 +217,7 @@ enum kafka_error consumer_regex_store(struct modern_member *member, struct coord
     bool changed =
         old == NULL ? count > 0 : !topic_names_equal(old->topics, (struct name_list){names, count});
     struct consumer_group_regular_expression_value value = {
-        {names, count}, r->version, env_wall_ms(group->service->env)};
+        {names, count}, r->version, env_timestamp_ms(group->service->env)};
     struct modern_batch batch = modern_batch_of(group);
     modern_write_record(&batch, consumer_protocol.own_record, pattern, &value);
     mem_free(names);

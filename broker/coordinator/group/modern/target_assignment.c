@@ -102,7 +102,7 @@ static enum kafka_error install(struct modern_group *group, struct assignment_pl
 {
     /* A new hash needs a new epoch, unless the snapshot's epoch has no assignment yet. */
     int32_t raise = snapshot_epoch <= group->assignment_epoch;
-    int64_t now_ms = env_wall_ms(group->service->env);
+    int64_t now_ms = env_timestamp_ms(group->service->env);
     ASSERT(plan->assigned && snapshot_epoch <= group->epoch);
     if (group->protocol->has_own_metadata_hash) {
         plan->metadata_hash = group->metadata_hash; /* It may have changed during the job. */
@@ -245,7 +245,7 @@ void modern_group_cancel_job(struct modern_group *group)
 enum kafka_error modern_group_update_target(struct modern_group *group,
                                             struct scheduler_client *client)
 {
-    int64_t now_ms = env_wall_ms(group->service->env);
+    int64_t now_ms = env_timestamp_ms(group->service->env);
     int64_t last_ms = group->assignment_timestamp_ms;
     bool is_outdated = group->assignment_epoch < group->epoch;
     if ((!is_outdated && is_hashed(group)) || group->job != NULL ||

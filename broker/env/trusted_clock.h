@@ -1,0 +1,80 @@
+/* Decides whether a node's wall clock can be trusted, and which time applies if it cannot. The
+ * functions are pure; broker/server/clock_check.c gathers the facts and stores the result.
+ *
+ * A clock is described by its offset: Unix time minus the node's steady time, which is monotonic
+ * time plus the time for which the machine has slept. An offset changes only when a clock jumps. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct env;
+
+/* Two clocks agree if they differ by at most this much. */
+enum { CLOCK_TOLERANCE_MS = 60000 };
+
+/* The values are stored, and sent in pings.
+ *
+ *   From                To         When
+ *   any                 TRUSTED    The majority agrees. Without one, an operator has confirmed.
+ *   STARTING            TRUSTED    The node has waited for its peers in vain.
+ *   STARTING, TRUSTED   JUMPED     The offset has changed, or the clock is behind the stored time.
+ *   STARTING, TRUSTED   DISAGREES  The majority has another time, or the nodes are split.
+ *   JUMPED              STARTING, TRUSTED   The clock is back where it was. */
+enum clock_state { CLOCK_STARTING, CLOCK_TRUSTED, CLOCK_JUMPED, CLOCK_DISAGREES, CLOCK_STATES };
+
+static inline bool clock_is_in_doubt(enum clock_state state)
+{
+    return state == CLOCK_JUMPED || state == CLOCK_DISAGREES;
+}
+
+struct trusted_clock {
+    enum clock_state state;
+    int64_t trusted_offset_ms;  /* Gives the last trusted time plus the steady time since. */
+    int64_t expected_offset_ms; /* The wall clock's offset unless it has jumped. */
+    /* The trusted time comes from before the start, so it lags by an unknown downtime. Otherwise
+     * the two offsets are equal. */
+    bool is_lagging;
+};
+
+/* One node's wall clock, as an offset from the steady time of the node that has the report. */
+struct clock_report {
+    int32_t node_id;
+    enum clock_state state;
+    int64_t offset_ms;
+    int64_t received_ms; /* Steady time. */
+};
+
+/* The values are sent in pings. */
+enum clock_vote {
+    CLOCK_VOTE_NONE,     /* There are no two clocks to compare, apart from those that jumped. */
+    CLOCK_VOTE_MAJORITY, /* At least two nodes, and most of those that count, agree. */
+    CLOCK_VOTE_SPLIT     /* Nodes that saw no jump disagree, and there is no majority. */
+};
+
+struct clock_comparison {
+    enum clock_vote vote;
+    int64_t offset_ms; /* The majority's. */
+};
+
+struct clock_facts {
+    int64_t wall_offset_ms;
+    int64_t elapsed_ms; /* Time that has passed, and that no earlier decision has counted. */
+    struct clock_comparison peers;
+    bool has_waited;   /* The node has no peers to hear, or has had its time to hear them. */
+    bool is_confirmed; /* An operator has just stated a time that agrees with the wall clock. */
+};
+
+bool clock_times_agree(int64_t a_ms, int64_t b_ms);
+/* Returns the steady time in milliseconds. */
+int64_t clock_steady_ms(const struct env *env);
+
+/* Returns the clock of a node that starts. The other arguments are what it had stored, or
+ * CLOCK_STARTING and 0. */
+struct trusted_clock trusted_clock_start(int64_t steady_ms, int64_t wall_ms,
+                                         enum clock_state stored_state, int64_t stored_ms);
+/* Compares the reports of different nodes. A clock that has jumped is no evidence against another
+ * one, and is accepted only if no node that still trusts its own clock is left to object. */
+struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count);
+/* Returns the next state of `clock`. */
+struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
+                                         const struct clock_facts *facts);

@@ -1,0 +1,31 @@
+"""Checks with real nodes that a wrong clock deletes nothing, is reported, and can be confirmed."""
+import subprocess
+import time
+
+import pytest
+
+from tests.support.cluster import BARNABAS, Cluster
+
+pytestmark = pytest.mark.needs('kcat')
+DECADE_S = 3650 * 86400
+
+
+def check(node):
+    return subprocess.run([BARNABAS, '-b', node.address, 'cluster', 'check'], capture_output=True, text=True, timeout=60).stdout
+
+
+def test_a_jump_expires_nothing_until_it_is_confirmed():
+    cluster = Cluster(1, 'log.retention.check.interval.ms=100', own_clock=True).start()
+    node = cluster.broker(1)
+    node.kcat('-P', '-t', 'orders', data=b'paid\n')
+    node.clock.set_offset(DECADE_S)
+    node.wait_log('the wall clock is in doubt, because it has jumped')
+    assert node.stop() == 0
+    node.start()
+    health = check(node)
+    assert 'the clock of node 1 is in doubt' in health and 'clock.confirmed.time.ms' in health
+    assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'
+
+    cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
+    node.wait_log('retention advances the log start offset of orders-0')
+    assert 'in doubt' not in check(node)
