@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/disaster.h"
@@ -523,6 +524,7 @@ void server_start(struct server *server)
     server->ready = false;
     server->simulation->starts++;
     server->incarnation++;
+    clocks_on_start(server);
     if (!server->formatted && server->simulation->dynamic) {
         struct broker_format_options format = {.voters = BROKER_FORMAT_INITIAL,
                                                .initial_controllers = server->simulation->initial};

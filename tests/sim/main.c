@@ -35,6 +35,7 @@ struct arguments {
     bool hung_disk;
     bool restores;
     bool epoch_jumps;
+    bool clock_jumps;
     bool damage;
     bool stop;
     bool phases;
@@ -104,6 +105,7 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
+          "  --clock-jumps  make every third fault a jump of a wall clock\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n"
           "  --exemptions   print every exemption of the checkers, with its count and reason\n",
@@ -137,6 +139,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
+        {"--clock-jumps", &a->clock_jumps},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
@@ -286,6 +289,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.healing = a->healing;
     options.damage = a->damage;
     options.disaster = a->disaster;
+    options.clock_jumps = a->clock_jumps;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.disk_loss = a->disk_loss;

@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -373,6 +374,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
+    run->clock_jumps = options->clock_jumps;
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
@@ -463,6 +465,7 @@ static bool check_invariants(void *ctx)
     if (lost_records_end_run(run)) {
         return true;
     }
+    clocks_step(run);
     tiering_step(run);
     healing_moves_step(run);
     checker_step(run->checker);

@@ -77,6 +77,14 @@ struct server {
     uint64_t data_losses;      /* How often the server has lost its disks or unsynced writes. */
     bool allows_short_timeout; /* broker.unresponsive.timeout.ms is in effect. */
     struct fencing_state fencing;
+    /* The wall clock's error, in two parts (faults/clocks.c). */
+    struct {
+        int64_t minutes_ms;
+        int64_t years_ms;
+        int64_t years_end_us;
+        bool was_alone;       /* At the last jump of years, the server knew no other. */
+        uint64_t data_losses; /* At that time. */
+    } clock;
 };
 
 void server_init(struct server *server, struct simulation *run, int32_t id, bool is_broker,
@@ -241,6 +249,7 @@ struct simulation {
     bool link_faults;   /* The only fault is one of checkers/link_faults.c. */
     bool hung_disk;     /* The only fault is a hung or slow disk. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
+    bool clock_jumps;   /* Wall clocks jump often. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
     bool reassigns;        /* A workload or self-healing reassigns partitions. */
@@ -314,6 +323,7 @@ struct simulation_options {
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool damage;                               /* Damage batches with every seed. */
+    bool clock_jumps;                          /* Make wall clocks jump often. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */

@@ -20,7 +20,7 @@ struct expiring_partition {
 struct retention_history {
     int64_t retention_ms;    /* -1 for no limit */
     int64_t retention_bytes; /* -1 for no limit */
-    int64_t max_wall_ms;     /* The latest time that any broker's clock has shown. */
+    int64_t max_wall_ms;     /* The latest value of clocks_latest_ms() for any broker. */
     /* Tiering is enabled for a broker that has applied the metadata up to this offset. */
     int64_t enabled_offset;
     bool was_disabled;

@@ -1,11 +1,12 @@
 /* The fault scheduler: injects faults at random intervals, from the kinds enabled for this seed. */
 #include "common/base/assert.h"
 #include "tests/sim/checkers/transactions.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/simulation.h"
 
 enum { OPS_NEAR = 60, OPS_FAR = 1500, STALL_MAX_MS = 1500, BLOCK_MAX_MS = 4000 };
 enum { AFTER_REQUEST_MAX_US = 15000, FETCHING_MAX_US = 10000 };
-enum { WALL_JUMP_MAX_MS = 59 * 60 * 1000, DRIFT_MAX_PPM = 500, DRIFT_WILD_PPM = 100000 };
+enum { DRIFT_MAX_PPM = 500, DRIFT_WILD_PPM = 100000 };
 enum { ALL_BUT_ONE_PERCENT = 30, HANG_PERCENT = 50, HANG_MAX_MS = 6000 };
 
 /* The fault kinds that take effect some time after they are scheduled. The statistics count them
@@ -172,8 +173,7 @@ static void inject_fault(struct simulation *run, enum fault fault)
         block_some(run);
         break;
     case FAULT_WALL_JUMP:
-        sim_node_wall_offset(server->node,
-                             random_below(run, 2 * WALL_JUMP_MAX_MS) - WALL_JUMP_MAX_MS);
+        clocks_jump(server);
         break;
     case FAULT_DERIVED_FILE:
         faults_damage_derived_files(server);
@@ -241,6 +241,10 @@ static void inject_random_fault(void *ctx)
     ASSERT(enabled != 0);
     if (run->wipes_often && random_chance(run, 25)) {
         fault = FAULT_WIPE;
+    }
+    if (run->clock_jumps && random_chance(run, 33)) {
+        fault = FAULT_WALL_JUMP;
+        enabled |= 1U << fault;
     }
     while (fault == FAULTS || (enabled & (1U << fault)) == 0) {
         fault = (enum fault)random_below(run, FAULTS);
@@ -310,12 +314,12 @@ void faults_end(struct simulation *run)
 {
     for (int i = 0; i < run->server_count; i++) {
         server_crash_at_op(&run->servers[i], 0, SIM_KILL, FAULT_AT_OP);
-        sim_node_wall_offset(run->servers[i].node, 0);
         sim_node_drift(run->servers[i].node, 0);
     }
     for (int i = 0; i < run->actor_count; i++) {
         unblock(run->actors[i]);
     }
+    clocks_end(run);
     faults_disk_end(run);
     faults_flip_end(run);
     faults_reconnect(run);

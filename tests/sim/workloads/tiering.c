@@ -9,6 +9,7 @@
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 1000, SETUP_THINK_MS = 100, SEGMENT_MAX_MS = 3000 };
@@ -86,7 +87,7 @@ void tiering_step(struct simulation *run)
         return;
     }
     for (int i = 0; i < run->broker_count; i++) {
-        int64_t wall_ms = env_wall_ms(sim_node_env(run->servers[i].node));
+        int64_t wall_ms = clocks_latest_ms(&run->servers[i], tiering->retention.retention_ms);
         if (wall_ms > tiering->retention.max_wall_ms) {
             tiering->retention.max_wall_ms = wall_ms;
         }
