@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
@@ -298,6 +299,9 @@ static void set_log_internals(struct server *server)
         set(server, "deleted.topic.retention.ms", "0");
     }
     struct simulation *run = server->simulation;
+    if (run->misses_disks) {
+        set(server, "log.dirs.state.file", SERVER_STATE_FILE);
+    }
     if (run->is_unsynced) {
         set_number(server, "log.flush.interval.messages",
                    random_chance(run, 50) ? INT64_MAX : 2 + random_below(run, 100));
@@ -337,9 +341,6 @@ void server_configure(struct server *server, const char *voters)
         run->dir_moves || run->hung_disk || random_chance(run, run->healing != NULL ? 50 : 25)
             ? SERVER_METADATA_DIR ",/data/b"
             : SERVER_METADATA_DIR);
-    if (run->misses_disks) {
-        set(server, "log.dirs.state.file", SERVER_STATE_FILE);
-    }
     if (!run->hung_disk && run->seed % 4 != 0) {
         /* Ordinary disk stalls then count as hangs, and overlap with other faults. */
         set_number(server, "log.dir.hang.timeout.ms", 400 * (int64_t)(run->seed % 4));
@@ -527,6 +528,7 @@ void server_start(struct server *server)
     server->ready = false;
     server->simulation->starts++;
     server->incarnation++;
+    clocks_on_start(server);
     if (!server->formatted && server->simulation->dynamic) {
         struct broker_format_options format = {.voters = BROKER_FORMAT_INITIAL,
                                                .initial_controllers = server->simulation->initial};

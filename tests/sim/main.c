@@ -35,6 +35,7 @@ struct arguments {
     bool hung_disk;
     bool restores;
     bool epoch_jumps;
+    bool clock_jumps;
     bool missing_disks;
     bool damage;
     bool stop;
@@ -105,6 +106,7 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
+          "  --clock-jumps  make every third fault a jump of a wall clock\n"
           "  --missing-disks  boot servers without their disks (default: 7 of every 37 seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n"
@@ -139,6 +141,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
+        {"--clock-jumps", &a->clock_jumps},
         {"--missing-disks", &a->missing_disks},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
@@ -291,6 +294,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.healing = a->healing;
     options.damage = a->damage;
     options.disaster = a->disaster;
+    options.clock_jumps = a->clock_jumps;
     options.epoch_jumps = a->epoch_jumps;
     options.missing_disks = a->missing_disks;
     options.restores = a->restores;

@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -376,6 +377,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
+    run->clock_jumps = options->clock_jumps;
     run->misses_disks =
         options->missing_disks || options->seed % MISSING_DISKS_PERIOD_SEEDS < MISSING_DISKS_SEEDS;
     run->epoch_jumps =
@@ -468,6 +470,7 @@ static bool check_invariants(void *ctx)
     if (lost_records_end_run(run)) {
         return true;
     }
+    clocks_step(run);
     tiering_step(run);
     healing_moves_step(run);
     checker_step(run->checker);

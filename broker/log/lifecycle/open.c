@@ -74,7 +74,8 @@ static void apply_load(struct log *log, struct load *load)
 {
     struct log_facts *facts = &load->facts;
     for (size_t i = 0; i < load->segment_count; i++) {
-        struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
+        struct segment *segment =
+            segment_from_summary(&load->segments[i], env_timestamp_ms(log->env));
         segment->exists = true;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
@@ -296,7 +297,7 @@ static struct load *load_new(struct log *log)
     load->id_file.topic_id = log->topic_id;
     load->id_file.is_required = config->needs_topic_id;
     load->verify = config->verify;
-    load->now_ms = env_wall_ms(log->env);
+    load->now_ms = env_timestamp_ms(log->env);
     load->facts.traits =
         (struct log_traits){.is_only_compacted = config->compacted && !config->cleanup_delete,
                             .is_tiered = config->tiered,

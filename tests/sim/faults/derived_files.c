@@ -184,12 +184,14 @@ static void add_if_matching(void *ctx, const char *path, UNUSED const uint8_t *d
  * Kafka rebuilds. The files named *.deleted confirm batches, as in choose_of_pair(). */
 static void remove_by_pattern(struct server *server)
 {
-    static const char *const suffixes[] = {".tmp", ".index", ".timeindex", ".snapshot", ".deleted", ".deleted"};
+    static const char *const suffixes[] = {".tmp",      ".index",   ".timeindex",
+                                           ".snapshot", ".deleted", ".deleted"};
     struct simulation *run = server->simulation;
     int64_t count = run->fault_kinds & (1U << FAULT_FLIP) ? 4 : (int64_t)ARRAY_LENGTH(suffixes);
     struct cleanup cleanup = {.server = server, .suffix = suffixes[random_below(run, count)]};
     sim_disk_walk(server->node, "/data", add_if_matching, &cleanup);
-    for (size_t at = 0; at < cleanup.paths.size; at += strlen((char *)cleanup.paths.data + at) + 1) {
+    for (size_t at = 0; at < cleanup.paths.size;
+         at += strlen((char *)cleanup.paths.data + at) + 1) {
         sim_disk_remove(server->node, (char *)cleanup.paths.data + at);
     }
     sim_note(run->sim, "server %d: deleted *%s", server->id, cleanup.suffix);

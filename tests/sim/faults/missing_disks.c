@@ -21,8 +21,8 @@ static void ignore_ready(UNUSED void *ctx, UNUSED struct broker *broker)
 {
 }
 
-static void ignore_exit(UNUSED void *ctx, UNUSED struct broker *broker, UNUSED enum broker_exit code,
-                        UNUSED const char *why)
+static void ignore_exit(UNUSED void *ctx, UNUSED struct broker *broker,
+                        UNUSED enum broker_exit code, UNUSED const char *why)
 {
 }
 
