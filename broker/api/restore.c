@@ -8,6 +8,7 @@
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/restore_topic.h"
+#include "common/wire/reflection.h"
 
 static void on_restore_request_done(void *ctx, const void *response, const char *change)
 {
@@ -51,17 +52,25 @@ static void list_restores(struct request *request, void *message)
     const struct describe_restores_request *body = request->body;
     struct describe_restores_response *response = message;
     const struct image *image = request_image(request);
+    struct arena *arena = &request->arena;
+    struct wire_value topics =
+        wire_value_field(wire_value_of(&wire_describe_restores_response, 0, response), "topics");
     FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
-        struct uuid id;
-        bool is_wanted = uuid_parse(row->key, &id) &&
-                         (uuid_is_zero(&body->topic_id) || uuid_equal(&id, &body->topic_id));
-        restored_topic *topic = is_wanted ? restores_get_topic(image, &id, &request->arena) : NULL;
-        if (topic != NULL) {
-            ITEMS_NEW(&request->arena, topic->partitions, topic->partition_count);
-            for (int32_t i = 0; i < topic->partition_count; i++) {
-                topic->partitions.items[i] = restores_get_partition(image, &id, i, &request->arena);
-            }
-            *API_APPEND(request, response->topics) = *topic;
+        const struct uuid *id = &row->parts.topic_id;
+        bool is_wanted = uuid_is_zero(&body->topic_id) || uuid_equal(id, &body->topic_id);
+        const restored_topic *topic = is_wanted ? restores_get_topic(image, id, arena) : NULL;
+        if (topic == NULL) {
+            continue;
+        }
+        struct describe_restores_response_topic *out = API_APPEND(request, response->topics);
+        *out = (struct describe_restores_response_topic){0};
+        ITEMS_NEW(arena, out->partitions, topic->partition_count);
+        struct wire_value entry = wire_value_item(topics, response->topics.count - 1);
+        wire_value_copy(entry, wire_value_view(&wire_stored_restore, 0, topic), arena);
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            restored_partition progress = restores_get_partition(image, id, i, arena);
+            wire_value_copy(wire_value_item(wire_value_field(entry, "partitions"), i),
+                            wire_value_view(&wire_stored_restore_progress, 0, &progress), arena);
         }
     }
 }

@@ -1,11 +1,11 @@
 /* BlockPrincipal and ListBlockedPrincipals.
  *
- * Happy path: a block is a row of STORED_BLOCKED_PRINCIPALS, PRINCIPAL -> "UNIX_MS BLOCKED_BY" ->
+ * Happy path: a block is a row of STORED_BLOCKED_PRINCIPALS ->
  * each node closes the principal's connections when it applies the row -> its next ping says so.
  *
  * Failure modes: blocking a node's principal would break the cluster, perhaps beyond an unblock.
- * Pings therefore name the sender's principals. They are stored in STORED_NODE_PRINCIPALS, as
- * "NODE_ID INDEX" -> PRINCIPAL, so that a later controller also protects a node that is down. */
+ * Pings therefore name the sender's principals. They are stored in STORED_NODE_PRINCIPALS, so that
+ * a later controller also protects a node that is down. */
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
@@ -14,6 +14,7 @@
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/ping.h"
+#include "common/wire/messages/stored_values.h"
 
 /* A report expires, because the node may since have been replaced with other software. */
 enum { REPORT_LIFETIME_MS = 3000, PRINCIPAL_MAX_BYTES = 4096, PING_PRINCIPALS_MAX = 2 };
@@ -46,16 +47,17 @@ static void store_node_principal(const struct controller *controller, int32_t id
                                  struct wire_str principal, struct record_list *records)
 {
     const struct broker_settings *settings = controller->config.settings;
-    LOCAL_ARENA(arena);
-    const char *key = arena_printf(&arena, "%d %d", (int)id, index);
-    const char *stored = stored_table_get(controller->image, STORED_NODE_PRINCIPALS, key);
+    struct stored_key key = stored_key_of_node_slot(id, index);
+    struct stored_text value = {principal};
     /* Every controller has this principal itself, so a cluster without security needs no rows. */
     bool is_implied = settings->controller_channel.protocol == SECURITY_PLAINTEXT &&
                       wire_str_is(principal, "User:ANONYMOUS");
     bool has_room = stored_table_room(controller->image, STORED_NODE_PRINCIPALS) > records->count;
-    if (principal.size > 0 && principal.size <= PRINCIPAL_MAX_BYTES &&
-        (stored != NULL ? !wire_str_is(principal, stored) : has_room && !is_implied)) {
-        stored_table_put(records, STORED_NODE_PRINCIPALS, key, wire_str_dup(&arena, principal));
+    if (id >= 0 && principal.size > 0 && principal.size <= PRINCIPAL_MAX_BYTES &&
+        (stored_table_has(controller->image, STORED_NODE_PRINCIPALS, key.text)
+             ? !stored_table_holds(controller->image, STORED_NODE_PRINCIPALS, key.text, &value)
+             : has_room && !is_implied)) {
+        stored_table_put(records, controller->image, STORED_NODE_PRINCIPALS, key.text, &value);
     }
 }
 
@@ -84,8 +86,8 @@ void controller_node_reported(struct controller *controller, const struct ping_r
      */
     if (stored_table_room(controller->image, STORED_NODE_PRINCIPALS) == 0) {
         FOR_EACH_ROW(row, controller->image, STORED_NODE_PRINCIPALS, "") {
-            if (!is_registered_node(controller->image, (int32_t)strtol(row->key, NULL, 10))) {
-                stored_table_put(&records, STORED_NODE_PRINCIPALS, row->key, NULL);
+            if (!is_registered_node(controller->image, row->parts.node_id)) {
+                stored_table_delete(&records, STORED_NODE_PRINCIPALS, row->key);
             }
             if (records.count >= PRUNED_PRINCIPALS_MAX) {
                 break;
@@ -110,10 +112,10 @@ static int32_t find_node_of(const struct controller *controller, const char *pri
         return self.node_id;
     }
     FOR_EACH_ROW(row, controller->image, STORED_NODE_PRINCIPALS, "") {
-        int32_t id = (int32_t)strtol(row->key, NULL, 10);
-        if (id >= 0 && strcmp(row->value, principal) == 0 &&
-            is_registered_node(controller->image, id)) {
-            return id;
+        if (is_registered_node(controller->image, row->parts.node_id) &&
+            stored_table_holds(controller->image, STORED_NODE_PRINCIPALS, row->key,
+                               &(struct stored_text){wire_str(principal)})) {
+            return row->parts.node_id;
         }
     }
     return -1;
@@ -129,7 +131,7 @@ static enum kafka_error check_block(const struct controller *controller, const c
                         PRINCIPAL_MAX_BYTES);
     }
     int32_t id = mixed_cluster_find_node(controller->image, &controller->writer,
-                                         controller->config.node_id, BARNABAS_LEVEL_LATEST);
+                                         controller->config.node_id, BARNABAS_LEVEL_SELF_HEALING);
     if (id >= 0) {
         return ERR_FAIL(why, KAFKA_UNSUPPORTED_VERSION,
                         "node %d runs Apache Kafka or an older release, and would ignore a block; "
@@ -155,8 +157,7 @@ void block_principal_handle(struct controller *controller, struct api_call *call
 {
     const struct block_principal_request *request = call->request;
     const char *principal = wire_str_dup(call->arena, request->principal);
-    bool is_blocked =
-        stored_table_get(controller->image, STORED_BLOCKED_PRINCIPALS, principal) != NULL;
+    bool is_blocked = stored_table_has(controller->image, STORED_BLOCKED_PRINCIPALS, principal);
     struct err_text why;
     enum kafka_error error =
         is_blocked || request->unblock ? KAFKA_NONE : check_block(controller, principal, &why);
@@ -164,13 +165,18 @@ void block_principal_handle(struct controller *controller, struct api_call *call
         block_principal_reject(call, error, arena_strdup(call->arena, why.text));
     } else if (is_blocked == request->unblock && !request->validate_only) {
         const char *caller = call->client_principal;
-        const char *value =
-            arena_printf(call->arena, "%" PRId64 " %s", env_wall_ms(controller->env),
-                         caller != NULL && strlen(caller) <= PRINCIPAL_MAX_BYTES ? caller : "");
+        struct stored_block block = {
+            env_wall_ms(controller->env),
+            wire_str(caller != NULL && strlen(caller) <= PRINCIPAL_MAX_BYTES ? caller : "")};
         int64_t offset = controller->writer.next_offset(controller->writer.ctx);
-        stored_table_put(records, STORED_BLOCKED_PRINCIPALS, principal, is_blocked ? NULL : value);
-        stored_table_put(records, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET,
-                         arena_printf(call->arena, "%" PRId64, offset));
+        if (is_blocked) {
+            stored_table_delete(records, STORED_BLOCKED_PRINCIPALS, principal);
+        } else {
+            stored_table_put(records, controller->image, STORED_BLOCKED_PRINCIPALS, principal,
+                             &block);
+        }
+        stored_table_put_number(records, controller->image, STORED_CLUSTER,
+                                STORED_KEY_BLOCKS_OFFSET, offset);
         controller_audit(controller, call, "%sblocked %s", is_blocked ? "un" : "", principal);
     }
 }
@@ -203,13 +209,12 @@ void list_blocked_principals_handle(struct controller *controller, struct api_ca
                   stored_table_count(image, STORED_BLOCKED_PRINCIPALS));
     ITEMS_RESERVE(call->arena, response->unconfirmed_nodes,
                   image_broker_count(image) + (size_t)voter_count);
-    FOR_EACH_ROW(row, image, STORED_BLOCKED_PRINCIPALS, "") {
-        char *by = NULL;
-        int64_t blocked_ms = strtoll(row->value, &by, 10);
+    FOR_EACH_ROW_OF_ANY_STATUS(row, image, STORED_BLOCKED_PRINCIPALS) {
+        struct stored_block block = {-1, wire_str("")}; /* An unreadable row still blocks. */
+        (void)stored_row_read(row, call->arena, &block);
         response->principals.items[response->principals.count++] =
             (struct list_blocked_principals_response_principal){
-                wire_str(arena_strdup(call->arena, row->key)),
-                wire_str(arena_strdup(call->arena, by + strspn(by, " "))), blocked_ms};
+                wire_str(arena_strdup(call->arena, row->key)), block.blocked_by, block.blocked_ms};
     }
     FOR_EACH_BROKER(broker, image) {
         list_if_unconfirmed(controller, response, broker->id);

@@ -6,6 +6,7 @@
 #include "common/wire/messages/begin_transaction_record.h"
 #include "common/wire/messages/end_transaction_record.h"
 #include "common/wire/messages/feature_level_record.h"
+#include "common/wire/messages/stored_values.h"
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {
@@ -48,8 +49,8 @@ void bootstrap_records(struct controller *controller, struct record_list *record
             record_list_add_framed(records, entry->record);
         }
     }
-    stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
-                     UUID_TEXT(&controller->config.incarnation_id));
+    stored_table_put(records, controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
+                     &(struct stored_fact){.id = controller->config.incarnation_id});
     WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);
 }

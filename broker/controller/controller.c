@@ -101,6 +101,7 @@ static void drop_active_state(struct controller *controller)
     delegation_tokens_stop(controller);
     healing_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);
+    row_review_stop(controller);
     drop_uncommitted(controller);
     RELEASE_AND_NULL(image_free, controller->image);
 }
@@ -190,6 +191,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
         delegation_tokens_start(controller);
         healing_start(controller);
         deleted_topics_review(controller);
+        row_review_start(controller);
     }
 }
 

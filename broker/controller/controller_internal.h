@@ -18,6 +18,7 @@
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/hash.h"
+#include "broker/controller/row_review.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -136,6 +137,7 @@ struct controller {
     struct env_timer session_timer;
     struct env_timer balance_timer;
     struct env_timer purge_timer; /* See deleted_topics.h. */
+    struct row_review row_review;
     struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */

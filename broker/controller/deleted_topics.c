@@ -9,8 +9,8 @@
  * - A broker erases held replicas without asking when it needs the space. Its heartbeats report
  *   that for the listing. Safety rests only on the confirmation of the directory.
  * - A broker restarts uncleanly, and its held replicas may lack unsynced records. As in a live
- *   topic (KIP-966), they can then lead only as the last known leader. STORED_UNDELETED has the
- *   metadata offset of each broker's last such restart, under its decimal id.
+ *   topic (KIP-966), they can then lead only as the last known leader. STORED_UNCLEAN_RESTARTS has
+ *   the metadata offset of each broker's last such restart.
  * - The tables fill up. The principals that hold the most lose their oldest topics. */
 #include "broker/controller/deleted_topics.h"
 
@@ -61,8 +61,7 @@ static int64_t cluster_retention_ms(const struct controller *controller)
     if (settings == NULL || find_older_node(controller, false) >= 0) {
         return 0;
     }
-    bool is_new =
-        stored_table_get(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER) != NULL;
+    bool is_new = stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
     return settings_has_value(settings->values, retention_key)
                ? settings_long(settings->values, retention_key)
                : (is_new ? DEFAULT_RETENTION_MS : 0);
@@ -171,9 +170,10 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
     int64_t records_left = (int64_t)2 * (CONTROLLER_RECORDS_PER_CALL_MAX - budget->remaining) -
                            (int64_t)records->count - 1;
     int64_t parts_left = (int64_t)(stored_table_room(image, STORED_HELD_PARTS) - budget->parts);
-    bool is_held = budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
-                   records->out.bytes.size < HOLD_BATCH_BYTES_MAX &&
-                   held_topic_put(records, &held, &state, MIN(records_left, parts_left));
+    bool is_held =
+        budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
+        records->out.bytes.size < HOLD_BATCH_BYTES_MAX &&
+        held_topic_put(records, controller->image, &held, &state, MIN(records_left, parts_left));
     budget->topics += is_held;
     budget->parts += is_held ? (size_t)held.part_count : 0;
     return is_held;
@@ -187,8 +187,8 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     policies_charge(controller, &removed, &(struct policy_topic){0});
     record_list_add(records, RECORD_REMOVE_TOPIC, 0,
                     &(struct remove_topic_record){.topic_id = topic->id});
-    if (held_topic_undelete_epoch(controller->image, &topic->id) >= 0) {
-        stored_table_put(records, STORED_UNDELETED, UUID_TEXT(&topic->id), NULL);
+    if (held_topic_was_undeleted(controller->image, &topic->id)) {
+        stored_table_delete(records, STORED_UNDELETED, UUID_TEXT(&topic->id));
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
@@ -225,7 +225,7 @@ static struct held_list list_held(const struct image *image, struct arena *arena
     struct held_list list = {0};
     ITEMS_RESERVE(arena, list, stored_table_count(image, STORED_HELD_TOPICS));
     FOR_EACH_ROW(row, image, STORED_HELD_TOPICS, "") {
-        list.count += held_topic_parse(row, arena, &list.items[list.count].topic);
+        list.count += stored_row_read(row, arena, &list.items[list.count].topic);
     }
     return list;
 }
@@ -253,7 +253,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
         /* Unless the room is needed now, many expired topics are spread over several checks. */
         if (is_crowded ? is_expired || kept > KEPT_PARTS
-                       : is_expired && records.count < HELD_PARTS_MAX) {
+                       : is_expired && records.count < STORED_PARTS_MAX) {
             held_topic_remove(&records, &entry->topic);
             env_info(controller->env, "controller: purging deleted topic %.*s: %s",
                      (int)entry->topic.name.size, entry->topic.name.data,
@@ -330,7 +330,8 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
         parts += topic.part_count;
         if (mark_lost(&state, request->broker_id, lost)) {
             topic.lost_partition_count = count_lost(controller->image, &state);
-            (void)held_topic_put(records, &topic, &state, topic.part_count); /* It fits. */
+            (void)held_topic_put(records, controller->image, &topic, &state,
+                                 topic.part_count); /* It fits. */
         }
     }
 }
@@ -367,21 +368,24 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
 void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
                                        struct record_list *records)
 {
-    LOCAL_ARENA(arena);
+    struct stored_key key = stored_key_of_broker(broker_id);
     if (stored_table_count(image, STORED_HELD_TOPICS) > 0 &&
-        stored_table_room(image, STORED_UNDELETED) > 0) {
-        stored_table_put(records, STORED_UNDELETED, arena_printf(&arena, "%d", (int)broker_id),
-                         arena_printf(&arena, "%lld", (long long)image_offset(image)));
+        (stored_table_room(image, STORED_UNCLEAN_RESTARTS) > 0 ||
+         stored_table_has(image, STORED_UNCLEAN_RESTARTS, key.text))) {
+        stored_table_put_number(records, image, STORED_UNCLEAN_RESTARTS, key.text,
+                                image_offset(image));
     }
 }
 
 static bool has_restarted_uncleanly(const struct image *image, const struct held_topic *topic,
                                     int32_t broker_id)
 {
-    char key[16];
-    snprintf(key, sizeof key, "%d", (int)broker_id);
-    const char *offset = stored_table_get(image, STORED_UNDELETED, key);
-    return offset != NULL && strtoll(offset, NULL, 10) >= topic->deleted_offset;
+    const struct stored_row *row =
+        stored_table_find(image, STORED_UNCLEAN_RESTARTS, stored_key_of_broker(broker_id).text);
+    if (row == NULL) { /* A full table may have had no room for the restart. */
+        return stored_table_room(image, STORED_UNCLEAN_RESTARTS) == 0;
+    }
+    return row->status != STORED_READABLE || row->number >= topic->deleted_offset;
 }
 
 static void add_undeleted_partition(const struct image *image, const struct held_topic *topic,
@@ -444,8 +448,8 @@ static void add_undeleted_topic(const struct image *image, const struct held_top
     for (int32_t i = 0; i < state->partitions.count; i++) {
         add_undeleted_partition(image, topic, state, i, arena, records);
     }
-    stored_table_put(records, STORED_UNDELETED, UUID_TEXT(&topic->topic_id),
-                     arena_printf(arena, "%d", (int)state->next_epoch));
+    stored_table_put_number(records, image, STORED_UNDELETED, UUID_TEXT(&topic->topic_id),
+                            state->next_epoch);
 }
 
 DEFINE_REJECT(alter_deleted_topic)
@@ -489,7 +493,9 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                         "node %d does not support undeleting topics; upgrade it",
                         (int)find_older_node(controller, true));
     } else if (!held_topic_get_state(image, topic, call->arena, &state)) {
-        REFUSE_UNDELETE(call, UNKNOWN_TOPIC_OR_PARTITION, "deleted topic %s is being purged", name);
+        REFUSE_UNDELETE(call, UNKNOWN_TOPIC_OR_PARTITION,
+                        "deleted topic %s is being purged, or its stored state is unreadable",
+                        name);
     } else if (stored_table_room(image, STORED_UNDELETED) == 0) {
         REFUSE_UNDELETE(call, INVALID_REQUEST,
                         "the cluster has too many undeleted topics; delete one");
@@ -520,8 +526,7 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
     const struct alter_deleted_topic_response *response = call->response;
     struct held_topic topic;
     if (!held_topic_get(controller->image, &request->topic_id, call->arena, &topic)) {
-        if (request->purge ||
-            held_topic_undelete_epoch(controller->image, &request->topic_id) < 0) {
+        if (request->purge || !held_topic_was_undeleted(controller->image, &request->topic_id)) {
             REFUSE_UNDELETE(
                 call, UNKNOWN_TOPIC_OR_PARTITION,
                 "no deleted topic with id %s is held; it may have expired or been purged",

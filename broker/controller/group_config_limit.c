@@ -22,11 +22,9 @@ enum kafka_error group_config_limit_admit(struct group_config_limit *self,
         self->use.all = (int64_t)image_group_config_bytes(image);
         self->use.reserve_left = limit.reserve;
         FOR_EACH_ROW(row, image, STORED_GROUP_CONFIG_RESERVE, "") {
-            /* The row may have any text. */
-            int64_t row_bytes = strtoll(row->value, NULL, 10) & INT32_MAX;
-            self->use.reserve_left -= row_bytes;
+            self->use.reserve_left -= row->number;
             if (strcmp(row->key, self->principal) == 0) {
-                self->use.own = self->stored_bytes = row_bytes;
+                self->use.own = self->stored_bytes = row->number;
             }
         }
     }
@@ -53,16 +51,16 @@ void group_config_limit_store(struct group_config_limit *self, const struct imag
     if (self->principal != NULL && !needs_reserve(self)) {
         /* A large request leaves the remaining rows to the next one. */
         FOR_EACH_ROW(row, image, STORED_GROUP_CONFIG_RESERVE, "") {
-            stored_table_put(records, STORED_GROUP_CONFIG_RESERVE, row->key, NULL);
+            stored_table_delete(records, STORED_GROUP_CONFIG_RESERVE, row->key);
             if (records->count >= CONTROLLER_RECORDS_PER_CALL_MAX) {
                 break;
             }
         }
+    } else if (self->use.own != self->stored_bytes && self->use.own > 0) {
+        stored_table_put_number(records, image, STORED_GROUP_CONFIG_RESERVE, self->principal,
+                                self->use.own);
     } else if (self->use.own != self->stored_bytes) {
-        char value[24];
-        snprintf(value, sizeof value, "%lld", (long long)self->use.own);
-        stored_table_put(records, STORED_GROUP_CONFIG_RESERVE, self->principal,
-                         self->use.own > 0 ? value : NULL);
+        stored_table_delete(records, STORED_GROUP_CONFIG_RESERVE, self->principal);
     }
     *self = (struct group_config_limit){0};
 }

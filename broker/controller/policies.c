@@ -2,6 +2,7 @@
 
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/stored_values.h"
 
 enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64 };
 
@@ -91,12 +92,19 @@ void policies_begin_request(struct controller *controller)
         /* A space sorts before all characters of topic names, so the rows are in the order of
          * prefixes. */
         FOR_EACH_ROW(row, controller->image, STORED_POLICIES, "") {
+            struct stored_text value;
             char *name = arena_strdup(&all->arena, row->key);
             const char *prefix = strsep(&name, " ");
-            if (name != NULL) {
+            if (stored_row_read(row, &all->arena, &value)) {
                 all->items[all->count++] = (struct policy_rule){
-                    prefix, name, .value = arena_strdup(&all->arena, row->value)};
+                    prefix, name, .value = wire_str_dup(&all->arena, value.text)};
             }
+        }
+        FOR_EACH_UNREADABLE_ROW(row, controller->image, STORED_POLICIES) {
+            all->warning = arena_printf(&all->arena,
+                                        "the stored rule \"%.200s\" is unreadable, and is ignored; "
+                                        "set it again or delete it",
+                                        row->key);
         }
     }
     FOR_EACH_MUTABLE(rule, all->items, all->count) {

@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_policies.h"
 #include "common/wire/messages/describe_policies.h"
+#include "common/wire/messages/stored_values.h"
 
 enum { RULES_PER_REQUEST_MAX = 1000, RULE_TEXT_BYTES_MAX = 249 };
 
@@ -24,8 +25,9 @@ void describe_policies_handle(struct controller *controller, struct api_call *ca
     struct describe_policies_response *response = call->response;
     const struct policies *all = controller->policies;
     struct arena *arena = call->arena;
-    int32_t older = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_LATEST);
+    int32_t older =
+        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
+                                BARNABAS_LEVEL_SELF_HEALING);
     if (older >= 0) {
         response->warning = wire_str(arena_printf(
             arena,
@@ -99,7 +101,7 @@ static void write_rules(const struct policy_alteration *self, struct controller 
     const struct alter_policies_request *request = call->request;
     int64_t room = (int64_t)stored_table_room(controller->image, STORED_POLICIES);
     for (int32_t i = 0; i < request->rules.count; i++) {
-        room += stored_table_get(controller->image, STORED_POLICIES, self->keys[i]) != NULL;
+        room += stored_table_has(controller->image, STORED_POLICIES, self->keys[i]);
         room -= request->rules.items[i].value.size >= 0;
     }
     if (room < 0) {
@@ -109,9 +111,14 @@ static void write_rules(const struct policy_alteration *self, struct controller 
     for (int32_t i = 0; !request->validate_only && i < request->rules.count; i++) {
         const struct alter_policies_request_rule *rule = &request->rules.items[i];
         const char *value = wire_str_dup(call->arena, rule->value);
-        if (!str_equal(value,
-                       stored_table_get(controller->image, STORED_POLICIES, self->keys[i]))) {
-            stored_table_put(records, STORED_POLICIES, self->keys[i], value);
+        struct stored_text text = {rule->value};
+        if (!stored_table_holds(controller->image, STORED_POLICIES, self->keys[i],
+                                value != NULL ? &text : NULL)) {
+            if (value != NULL) {
+                stored_table_put(records, controller->image, STORED_POLICIES, self->keys[i], &text);
+            } else {
+                stored_table_delete(records, STORED_POLICIES, self->keys[i]);
+            }
             controller_audit(controller, call, "%s the rule %s%s%s of the policy %s*",
                              value != NULL ? "set" : "deleted",
                              wire_str_dup(call->arena, rule->name), value != NULL ? "=" : "",

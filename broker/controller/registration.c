@@ -10,6 +10,8 @@
 #include "common/wire/messages/unregister_broker_record.h"
 #include "common/wire/messages/unregister_controller.h"
 #include "common/wire/messages/unregister_controller_record.h"
+#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/stored_tables.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
@@ -148,6 +150,15 @@ static enum kafka_error check_registration(struct controller *controller,
                 "the broker does not support %s level %d, which the cluster has finalized",
                 feature->name, feature->level);
         }
+    }
+    /* Apache Kafka lacks the feature, and ignores the rows. */
+    if (stored_table_format(controller->image) == STORED_FORMAT_VERSIONED &&
+        ARRAY_ANY(feature, request->features.items, request->features.count,
+                  wire_str_is(feature->name, BARNABAS_FEATURE) &&
+                      feature->max_supported_version < BARNABAS_LEVEL_VERSIONED_ROWS)) {
+        return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
+                        "the broker runs Barnabas 0.10.0, which cannot read the stored tables of "
+                        "this cluster since all nodes were upgraded; upgrade the broker");
     }
     return KAFKA_NONE;
 }

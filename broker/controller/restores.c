@@ -8,7 +8,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
-#include "broker/metadata/owned_moves.h"
+
 #include "broker/metadata/restores.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
@@ -26,30 +26,29 @@ struct restore_update {
     struct err_text text;
 };
 
-static void put_restore(struct record_list *records, const restored_topic *row, struct arena *arena)
+static void put_restore(struct record_list *records, const struct image *image,
+                        const restored_topic *row)
 {
-    stored_table_put(records, STORED_RESTORES, UUID_TEXT(&row->topic_id),
-                     restores_format_topic(*row, arena));
+    stored_table_put(records, image, STORED_RESTORES, UUID_TEXT(&row->topic_id), row);
 }
 
 void restores_prune(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
     FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
-        struct uuid id = {0};
-        if (uuid_parse(row->key, &id) &&
-            (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id))) {
+        struct uuid id = row->parts.topic_id;
+        if (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id)) {
             continue;
         }
         int32_t count = FIND_INDEX(i, INT32_MAX,
-                                   stored_table_get(image, STORED_RESTORED_PARTITIONS,
-                                                    owned_move_key(&id, i).text) == NULL);
+                                   !stored_table_has(image, STORED_RESTORED_PARTITIONS,
+                                                     stored_key_of_partition(&id, i).text));
         /* In this order, the next controller finds the rest after a failover. */
         while (count-- > 0) {
-            stored_table_put(records, STORED_RESTORED_PARTITIONS, owned_move_key(&id, count).text,
-                             NULL);
+            stored_table_delete(records, STORED_RESTORED_PARTITIONS,
+                                stored_key_of_partition(&id, count).text);
         }
-        stored_table_put(records, STORED_RESTORES, row->key, NULL);
+        stored_table_delete(records, STORED_RESTORES, row->key);
         if (records->count >= PRUNED_ROWS_MAX) {
             break;
         }
@@ -65,8 +64,8 @@ static void raise_producer_ids(const struct restore_update *update, int64_t next
         record_list_add(update->records, RECORD_PRODUCER_IDS, 0, &record);
     }
     if (next_id > restores_min_producer_id(image)) {
-        stored_table_put(update->records, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
-                         arena_printf(update->call->arena, "%" PRId64, next_id));
+        stored_table_put_number(update->records, image, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
+                                next_id);
     }
 }
 
@@ -74,8 +73,9 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
                                           int32_t count)
 {
     struct controller *controller = update->controller;
-    int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
-                                            controller->config.node_id, BARNABAS_LEVEL_LATEST);
+    int32_t other =
+        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
+                                BARNABAS_LEVEL_SELF_HEALING);
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
@@ -143,12 +143,11 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
         record_list_truncate(update->records, 0);
         return error;
     }
-    put_restore(update->records, row, arena);
+    put_restore(update->records, image, row);
     for (int32_t i = 0; i < row->partition_count; i++) {
         restored_partition part = {.partition = i, .is_done = row->state != RESTORE_RECORDS};
-        stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
-                         owned_move_key(&row->topic_id, i).text,
-                         restores_format_partition(part, arena));
+        stored_table_put(update->records, image, STORED_RESTORED_PARTITIONS,
+                         stored_key_of_partition(&row->topic_id, i).text, &part);
     }
     controller_audit(update->controller, update->call,
                      "created topic %s with %" PRId32 " partition(s) for a restore", name,
@@ -166,18 +165,20 @@ static enum kafka_error record_progress(struct restore_update *update,
     const struct uuid *id = &request->topic_id;
     struct arena *arena = update->call->arena;
     const struct image_partition *partition = image_partition_of(image, id, request->partition);
-    const char *value = wire_str_dup(arena, request->partition_row);
-    const restored_partition *part = restores_parse_partition(value, arena);
+    const restored_partition *part = restores_parse_partition(request->partition_row, arena);
+    struct stored_key key = stored_key_of_partition(id, request->partition);
+    const struct stored_row *old = stored_table_find(image, STORED_RESTORED_PARTITIONS, key.text);
     restored_topic *row = restores_get_topic(image, id, arena);
+    /* A leader that cannot read the stored progress would replace it with none. */
     if (row == NULL || part == NULL || partition == NULL ||
-        request->partition >= row->partition_count) {
+        request->partition >= row->partition_count ||
+        (old != NULL && old->status != STORED_READABLE)) {
         return KAFKA_INVALID_REQUEST;
     }
     if (partition->leader_epoch != request->leader_epoch) {
         return KAFKA_FENCED_LEADER_EPOCH;
     }
-    stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
-                     owned_move_key(id, request->partition).text, value);
+    stored_table_put(update->records, image, STORED_RESTORED_PARTITIONS, key.text, part);
     bool is_last = row->state == RESTORE_RECORDS && part->is_done;
     for (int32_t i = 1; is_last && i < row->partition_count; i++) {
         int32_t next = (request->partition + i) % row->partition_count;
@@ -185,14 +186,14 @@ static enum kafka_error record_progress(struct restore_update *update,
     }
     if (is_last) {
         row->state = row->skip_groups ? RESTORE_DONE : RESTORE_OFFSETS;
-        put_restore(update->records, row, arena);
+        put_restore(update->records, image, row);
     } else if (row->state == RESTORE_OFFSETS && reported != NULL) {
         row->state = reported->state == RESTORE_DONE ? RESTORE_DONE : RESTORE_OFFSETS;
         row->offset_count = reported->offset_count;
         row->clamped_offset_count = reported->clamped_offset_count;
         row->kept_offset_count = reported->kept_offset_count;
         row->error_message = reported->error_message;
-        put_restore(update->records, row, arena);
+        put_restore(update->records, image, row);
     }
     return KAFKA_NONE;
 }
@@ -209,13 +210,12 @@ void update_restore_handle(struct controller *controller, struct api_call *call,
     const struct update_restore_request *request = call->request;
     struct restore_update update = {controller, call, records,
                                     .text = {"the restore is malformed or outdated"}};
-    restored_topic *row =
-        restores_parse_topic(wire_str_dup(call->arena, request->topic_row), call->arena);
+    restored_topic *row = restores_parse_topic(request->topic_row, call->arena);
     enum kafka_error error = KAFKA_INVALID_REQUEST;
     if (!uuid_is_zero(&request->topic_id)) {
         error = record_progress(&update, row);
-    } else if (row != NULL && row->partition_count > 0 && row->first_leader_epoch > 0 &&
-               row->first_leader_epoch < INT32_MAX / 2 && (uint8_t)row->state <= RESTORE_DONE) {
+    } else if (row != NULL && row->first_leader_epoch > 0 &&
+               row->first_leader_epoch < INT32_MAX / 2) {
         error = begin_restore(&update, row);
     }
     if (error != KAFKA_NONE) {
@@ -246,7 +246,7 @@ void take_over_topic_handle(struct controller *controller, struct api_call *call
                                "the topic was not restored, so it borrows no segments");
     } else if (!row->is_taking_over) {
         row->is_taking_over = true;
-        put_restore(records, row, call->arena);
+        put_restore(records, controller->image, row);
         controller_audit(controller, call, "began to take over the segments of topic %s",
                          topic->name);
     }

@@ -339,7 +339,7 @@ static void start_task(struct controller_task *task)
     /* The block may have been ahead in the queue, as when two clients block each other. */
     const char *principal = task->call->client_principal;
     if (principal != NULL &&
-        stored_table_get(controller->image, STORED_BLOCKED_PRINCIPALS, principal) != NULL) {
+        stored_table_has(controller->image, STORED_BLOCKED_PRINCIPALS, principal)) {
         reject_call(controller, task->api, task->call, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                     "an administrator has blocked the user");
         task_free(task);

@@ -1,8 +1,8 @@
 #include "broker/metadata/held_topics.h"
 
-enum { PART_BYTES = 512, PART_KEY_BYTES = UUID_TEXT_BYTES + 12 };
+#include "common/wire/messages/stored_values.h"
 
-static const char hex_digits[] = "0123456789abcdef";
+enum { PART_BYTES = 512 };
 
 bool held_directory_is_unconfirmed(const struct uuid *directory)
 {
@@ -10,12 +10,12 @@ bool held_directory_is_unconfirmed(const struct uuid *directory)
     return uuid_equal(directory, &held);
 }
 
-static const char *get_by_id(const struct image *image, enum stored_table table,
-                             const struct uuid *id)
+static const struct stored_row *get_by_id(const struct image *image, enum stored_table table,
+                                          const struct uuid *id)
 {
     return image == NULL || stored_table_count(image, table) == 0
                ? NULL
-               : stored_table_get(image, table, UUID_TEXT(id));
+               : stored_table_find(image, table, UUID_TEXT(id));
 }
 
 bool held_topic_exists(const struct image *image, const struct uuid *id)
@@ -23,10 +23,9 @@ bool held_topic_exists(const struct image *image, const struct uuid *id)
     return get_by_id(image, STORED_HELD_TOPICS, id) != NULL;
 }
 
-int32_t held_topic_undelete_epoch(const struct image *image, const struct uuid *id)
+bool held_topic_was_undeleted(const struct image *image, const struct uuid *id)
 {
-    const char *value = get_by_id(image, STORED_UNDELETED, id);
-    return value != NULL ? (int32_t)strtol(value, NULL, 10) : -1;
+    return get_by_id(image, STORED_UNDELETED, id) != NULL;
 }
 
 int held_topic_compare_age(const void *a, const void *b)
@@ -37,85 +36,56 @@ int held_topic_compare_age(const void *a, const void *b)
     return order != 0 ? order : memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
 }
 
-static const char *part_key(const struct held_topic *topic, int32_t index, char key[PART_KEY_BYTES])
-{
-    snprintf(key, PART_KEY_BYTES, "%s/%d", UUID_TEXT(&topic->topic_id), (int)index);
-    return key;
-}
-
-static bool decode_hex(const struct wire_message *type, const char *hex, struct arena *arena,
-                       void *message)
-{
-    size_t size = strspn(hex, hex_digits) / 2;
-    uint8_t *data = arena_alloc(arena, size + 1);
-    for (size_t i = 0; i < 2 * size; i++) {
-        data[i / 2] = (uint8_t)(data[i / 2] << 4 | (hex[i] - (hex[i] < 'a' ? '0' : 'a' - 10)));
-    }
-    struct wire_in in = wire_in_of(data, size);
-    return wire_decode(type, 0, &in, message, arena) == ERR_NONE;
-}
-
-bool held_topic_parse(const struct stored_row *row, struct arena *arena, struct held_topic *topic)
-{
-    return row->value != NULL && decode_hex(&wire_held_topic, row->value, arena, topic) &&
-           topic->part_count <= HELD_PARTS_MAX;
-}
-
 bool held_topic_get(const struct image *image, const struct uuid *id, struct arena *arena,
                     struct held_topic *topic)
 {
-    struct stored_row row = {.value = get_by_id(image, STORED_HELD_TOPICS, id)};
-    return held_topic_parse(&row, arena, topic);
+    return stored_row_read(get_by_id(image, STORED_HELD_TOPICS, id), arena, topic);
 }
 
 bool held_topic_get_state(const struct image *image, const struct held_topic *topic,
                           struct arena *arena, struct held_topic_state *state)
 {
-    LOCAL_BYTES(hex);
+    LOCAL_ARENA(scratch);
+    LOCAL_BYTES(joined);
     for (int32_t i = 0; i < topic->part_count; i++) {
-        char key[PART_KEY_BYTES];
-        const char *part = stored_table_get(image, STORED_HELD_PARTS, part_key(topic, i, key));
-        bytes_printf(&hex, "%s", part != NULL ? part : "-");
+        struct stored_key key = stored_key_of_part(&topic->topic_id, i);
+        struct stored_part part;
+        if (!stored_row_read(stored_table_find(image, STORED_HELD_PARTS, key.text), &scratch,
+                             &part)) {
+            return false;
+        }
+        bytes_append(&joined, part.data.data, (size_t)part.data.size);
     }
-    return hex.size > 0 && decode_hex(&wire_held_topic_state, (const char *)hex.data, arena, state);
+    struct wire_in in = wire_in_of(arena_dup(arena, joined.data, joined.size), joined.size);
+    return wire_decode(&wire_held_topic_state, 0, &in, state, arena) == ERR_NONE;
 }
 
-static void put_hex(struct record_list *records, enum stored_table table, const char *key,
-                    const uint8_t *data, size_t size)
+bool held_topic_put(struct record_list *records, const struct image *image,
+                    struct held_topic *topic, const struct held_topic_state *state,
+                    int64_t parts_max)
 {
-    AUTO_FREE char *hex = mem_zalloc(2 * size + 1);
-    for (size_t i = 0; i < 2 * size; i++) {
-        hex[i] = hex_digits[i % 2 == 0 ? data[i / 2] >> 4 : data[i / 2] & 15];
-    }
-    stored_table_put(records, table, key, hex);
-}
-
-bool held_topic_put(struct record_list *records, struct held_topic *topic,
-                    const struct held_topic_state *state, int64_t parts_max)
-{
-    char key[PART_KEY_BYTES];
     LOCAL_WIRE_OUT(out);
-    bool fits = wire_encode(&wire_held_topic_state, 0, state, &out) == ERR_NONE;
+    bool is_encoded = wire_encode(&wire_held_topic_state, 0, state, &out) == ERR_NONE;
     size_t size = out.bytes.size;
     topic->part_count = (int32_t)howmany(size, PART_BYTES);
-    fits = fits && topic->part_count <= MIN(parts_max, HELD_PARTS_MAX) &&
-           wire_encode(&wire_held_topic, 0, topic, &out) == ERR_NONE;
-    if (fits) {
-        put_hex(records, STORED_HELD_TOPICS, uuid_format(&topic->topic_id, key),
-                out.bytes.data + size, out.bytes.size - size);
+    if (!is_encoded || topic->part_count > MIN(parts_max, STORED_PARTS_MAX)) {
+        return false;
     }
-    for (size_t at = 0; fits && at < size; at += PART_BYTES) {
-        put_hex(records, STORED_HELD_PARTS, part_key(topic, (int32_t)(at / PART_BYTES), key),
-                out.bytes.data + at, MIN(size - at, PART_BYTES));
+    stored_table_put(records, image, STORED_HELD_TOPICS, UUID_TEXT(&topic->topic_id), topic);
+    for (size_t at = 0; at < size; at += PART_BYTES) {
+        struct stored_part part = {{out.bytes.data + at, (int32_t)MIN(size - at, PART_BYTES)}};
+        stored_table_put(records, image, STORED_HELD_PARTS,
+                         stored_key_of_part(&topic->topic_id, (int32_t)(at / PART_BYTES)).text,
+                         &part);
     }
-    return fits;
+    return true;
 }
 
 void held_topic_remove(struct record_list *records, const struct held_topic *topic)
 {
-    char key[PART_KEY_BYTES];
     for (int32_t i = 0; i < topic->part_count; i++) {
-        stored_table_put(records, STORED_HELD_PARTS, part_key(topic, i, key), NULL);
+        stored_table_delete(records, STORED_HELD_PARTS,
+                            stored_key_of_part(&topic->topic_id, i).text);
     }
-    stored_table_put(records, STORED_HELD_TOPICS, uuid_format(&topic->topic_id, key), NULL);
+    stored_table_delete(records, STORED_HELD_TOPICS, UUID_TEXT(&topic->topic_id));
 }

@@ -1,8 +1,8 @@
 /* Deleted topics whose data is held, so that the deletion can be undone.
  *
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
- * struct held_topic_state in rows "ID/NUMBER". Both are in hexadecimal. STORED_UNDELETED has the
- * first leader epoch of each live topic that was undeleted. Threading is as in image.h. */
+ * struct held_topic_state in pieces. STORED_UNDELETED has the first leader epoch of each live topic
+ * that was undeleted. Threading is as in image.h. */
 #pragma once
 
 #include "broker/metadata/stored_tables.h"
@@ -13,8 +13,8 @@
 enum { DIRECTORY_HELD = 99 };
 bool held_directory_is_unconfirmed(const struct uuid *directory);
 
-/* The most parts of one topic, and the number after which a heartbeat checks no further topic. */
-enum { HELD_PARTS_MAX = 2048, HELD_REPORT_PARTS = 256 };
+/* The number of parts after which a heartbeat checks no further topic. */
+enum { HELD_REPORT_PARTS = 256 };
 
 /* Returns true if the topic is deleted but may return with the same id and name. `image` may be
  * NULL. */
@@ -23,8 +23,7 @@ bool held_topic_exists(const struct image *image, const struct uuid *id);
 /* Compares two struct held_topic for qsort(). The latest deletion comes first. */
 int held_topic_compare_age(const void *a, const void *b);
 
-/* These decode into `arena`, and return false if a row is missing or malformed. */
-bool held_topic_parse(const struct stored_row *row, struct arena *arena, struct held_topic *topic);
+/* These decode into `arena`, and return false if a row is missing or unreadable. */
 bool held_topic_get(const struct image *image, const struct uuid *id, struct arena *arena,
                     struct held_topic *topic);
 bool held_topic_get_state(const struct image *image, const struct held_topic *topic,
@@ -32,9 +31,10 @@ bool held_topic_get_state(const struct image *image, const struct held_topic *to
 
 /* Adds the records that store the topic, and sets topic->part_count.
  * Returns false and adds nothing if that would exceed `parts_max`. */
-bool held_topic_put(struct record_list *records, struct held_topic *topic,
-                    const struct held_topic_state *state, int64_t parts_max);
+bool held_topic_put(struct record_list *records, const struct image *image,
+                    struct held_topic *topic, const struct held_topic_state *state,
+                    int64_t parts_max);
 void held_topic_remove(struct record_list *records, const struct held_topic *topic);
 
-/* Returns the leader epoch in which a live topic was last undeleted, or -1. */
-int32_t held_topic_undelete_epoch(const struct image *image, const struct uuid *id);
+/* Returns true if a live topic was deleted and then undeleted. `image` may be NULL. */
+bool held_topic_was_undeleted(const struct image *image, const struct uuid *id);

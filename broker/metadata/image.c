@@ -24,6 +24,7 @@ struct image *image_clone(const struct image *image)
     }
     for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
         clone->tables[table] = pmap_clone(&image->tables[table]);
+        clone->unreadable_rows[table] = pmap_clone(&image->unreadable_rows[table]);
     }
     clone->broker_index = pmap_clone(&image->broker_index);
     clone->pending = NULL;
@@ -52,6 +53,7 @@ static void clear(struct image *image)
     }
     for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
         pmap_clear(&image->tables[table]);
+        pmap_clear(&image->unreadable_rows[table]);
     }
     pmap_clear(&image->broker_index);
     for (size_t i = 0; i < image->pending_count; i++) {

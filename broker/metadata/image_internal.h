@@ -62,7 +62,8 @@ struct image {
     struct pmap configs;
     struct pmap features;
     struct pmap entries[IMAGE_ENTRY_KINDS];
-    struct pmap tables[STORED_TABLE_COUNT];
+    struct pmap tables[STORED_TABLE_COUNT]; /* the readable rows */
+    struct pmap unreadable_rows[STORED_TABLE_COUNT];
     struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
@@ -135,8 +136,8 @@ void configs_unset(struct configs_node *node, const char *key, size_t key_size);
 bool configs_remove(struct image *image, enum image_resource type, const char *name, size_t size);
 
 /* Sets a row, or deletes it if `value` is NULL. */
-void stored_table_apply(struct image *image, enum stored_table table, const char *key,
-                        const char *value);
+void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
+                        const char *text);
 
 struct broker_node *broker_new(void);
 struct controller_node *controller_new_node(void);

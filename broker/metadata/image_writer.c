@@ -186,8 +186,8 @@ static enum err write_records(struct writer *w)
         }
     }
     for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
-        FOR_EACH_ROW(row, image, table, "") {
-            stored_table_put(&w->records, table, row->key, row->value);
+        FOR_EACH_ROW_OF_ANY_STATUS(row, image, table) {
+            stored_table_put_text(&w->records, table, row->key, row->text);
             RETURN_IF_ERROR(flush_record(w));
         }
     }

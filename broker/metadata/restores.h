@@ -3,32 +3,34 @@
  * is purged. Threading is as in image.h. */
 #pragma once
 
-#include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/stored_values.h"
 
 struct image;
 
-/* A key of STORED_CLUSTER. Brokers hand out no producer id below its decimal value. */
-#define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"
 /* Clients can invent producer ids. Those from here on are ignored, or they would use up all ids. */
 #define RESTORE_PRODUCER_ID_MAX (INT64_MAX / 2)
 
-typedef struct describe_restores_response_topic restored_topic; /* Stored without partitions. */
-typedef struct describe_restores_response_partition restored_partition;
+typedef struct stored_restore restored_topic;
+typedef struct stored_restore_progress restored_partition;
 
 /* Returns the topic's enum restore_state without decoding its row, or -1 if it was not restored.
- * `image` may be NULL. */
+ * A restore with an unreadable row counts as unfinished. `image` may be NULL. */
 int restores_state(const struct image *image, const struct uuid *id);
 /* Returns true if clients must wait for the topic's restore. */
 bool restores_is_pending(const struct image *image, const struct uuid *id);
 int64_t restores_min_producer_id(const struct image *image);
 
-/* The results are in `arena`. The pointers to structs are NULL for a missing or malformed row. */
-const char *restores_format_topic(restored_topic topic, struct arena *arena);
-const char *restores_format_partition(restored_partition partition, struct arena *arena);
-restored_topic *restores_parse_topic(const char *row, struct arena *arena);
-restored_partition *restores_parse_partition(const char *row, struct arena *arena);
+/* These encode and decode the rows in an UpdateRestore request. All results are in `arena`, and the
+ * pointers to structs are NULL for a missing or unreadable row. */
+const char *restores_format_topic(const struct image *image, restored_topic topic,
+                                  struct arena *arena);
+const char *restores_format_partition(const struct image *image, restored_partition partition,
+                                      struct arena *arena);
+restored_topic *restores_parse_topic(struct wire_str text, struct arena *arena);
+restored_partition *restores_parse_partition(struct wire_str text, struct arena *arena);
+
 restored_topic *restores_get_topic(const struct image *image, const struct uuid *id,
                                    struct arena *arena);
-/* Without a valid row, the result shows no progress. */
+/* Without a readable row, the result shows no progress. */
 restored_partition restores_get_partition(const struct image *image, const struct uuid *id,
                                           int32_t partition, struct arena *arena);

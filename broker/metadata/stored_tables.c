@@ -2,28 +2,7 @@
 
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages/config_record.h"
-
-/* The broker ids are part of the metadata log's format. Kafka requires that they fit an int32. */
-static const struct {
-    const char *broker_id;
-    size_t rows_max;
-} tables[STORED_TABLE_COUNT] = {
-    [STORED_CLUSTER] = {"-1000", 64},
-    [STORED_MOVES] = {"-1001", 4096},
-    [STORED_DRAINS] = {"-1002", 4096},
-    [STORED_INTENTS] = {"-1003", 4096},
-    [STORED_MAINTENANCE] = {"-1004", 4096},
-    [STORED_CANCELLED_MOVES] = {"-1006", 16384},
-    [STORED_POLICIES] = {"-1030", 8192},
-    [STORED_BLOCKED_PRINCIPALS] = {"-1040", 4096},
-    [STORED_NODE_PRINCIPALS] = {"-1041", 16384},
-    [STORED_HELD_TOPICS] = {"-1020", 8192},
-    [STORED_HELD_PARTS] = {"-1021", 32768},
-    [STORED_UNDELETED] = {"-1022", 65536},
-    [STORED_RESTORES] = {"-1010", 16384},
-    [STORED_RESTORED_PARTITIONS] = {"-1011", 200000},
-    [STORED_GROUP_CONFIG_RESERVE] = {"-1050", 4096},
-};
+#include "common/wire/messages/stored_values.h"
 
 struct row_node {
     struct pmap_value value;
@@ -31,74 +10,156 @@ struct row_node {
     char text[]; /* the key and the value, each with its NUL */
 };
 
-const char *stored_table_get(const struct image *image, enum stored_table table, const char *key)
+const struct stored_row *stored_table_find(const struct image *image, enum stored_table table,
+                                           const char *key)
 {
     struct pmap_value *value = pmap_get(&image->tables[table], KEY_TEXT(key, strlen(key)));
-    return value == NULL ? NULL : NODE_OF(value, row_node)->pub.value;
+    if (value == NULL && image->unreadable_rows[table].count > 0) {
+        value = pmap_get(&image->unreadable_rows[table], KEY_TEXT(key, strlen(key)));
+    }
+    return value == NULL ? NULL : &NODE_OF(value, row_node)->pub;
+}
+
+bool stored_table_has(const struct image *image, enum stored_table table, const char *key)
+{
+    return stored_table_find(image, table, key) != NULL;
+}
+
+int64_t stored_table_number(const struct image *image, enum stored_table table, const char *key)
+{
+    const struct stored_row *row = stored_table_find(image, table, key);
+    return row != NULL ? row->number : -1;
+}
+
+bool stored_table_holds(const struct image *image, enum stored_table table, const char *key,
+                        const void *value)
+{
+    const struct stored_row *row = stored_table_find(image, table, key);
+    if (row == NULL || value == NULL) {
+        return row == NULL && value == NULL;
+    }
+    LOCAL_ARENA(arena);
+    const char *text = stored_row_encode(table, key, value, stored_format_of(row->text), &arena);
+    return strcmp(row->text, text) == 0;
 }
 
 size_t stored_table_count(const struct image *image, enum stored_table table)
 {
-    return image->tables[table].count;
+    return image->tables[table].count + image->unreadable_rows[table].count;
 }
 
 size_t stored_table_room(const struct image *image, enum stored_table table)
 {
-    size_t count = stored_table_count(image, table);
-    return count < tables[table].rows_max ? tables[table].rows_max - count : 0;
+    size_t rows_max = stored_table_defs[table].rows_max;
+    return rows_max - MIN(stored_table_count(image, table), rows_max);
+}
+
+size_t stored_table_count_unreadable(const struct image *image)
+{
+    size_t count = 0;
+    FOR_EACH(rows, image->unreadable_rows, STORED_TABLE_COUNT) {
+        count += rows->count;
+    }
+    return count;
 }
 
 struct image_iterator stored_table_iterate(const struct image *image, enum stored_table table,
-                                           const char *from)
+                                           bool is_readable, const char *from)
 {
-    return ITERATOR_OF(&image->tables[table], KEY_TEXT(from, strlen(from)), row_node);
+    const struct pmap *rows = is_readable ? &image->tables[table] : &image->unreadable_rows[table];
+    return ITERATOR_OF(rows, KEY_TEXT(from, strlen(from)), row_node);
 }
 
-void stored_table_put(struct record_list *records, enum stored_table table, const char *key,
-                      const char *value)
+enum stored_format stored_table_format(const struct image *image)
+{
+    return stored_table_has(image, STORED_CLUSTER, STORED_KEY_VERSIONED) ? STORED_FORMAT_VERSIONED
+                                                                         : STORED_FORMAT_0_10;
+}
+
+static void add_record(struct record_list *records, const char *resource, const char *key,
+                       const char *text)
 {
     WIRE_MESSAGE(config_record, record);
     record.resource_type = IMAGE_RESOURCE_BROKER;
-    record.resource_name = wire_str(tables[table].broker_id);
+    record.resource_name = wire_str(resource);
     record.name = wire_str(key);
-    record.value = value == NULL ? WIRE_STR_NULL : wire_str(value);
+    record.value = wire_str(text);
     record_list_add(records, RECORD_CONFIG, 0, &record);
+}
+
+void stored_table_put_text(struct record_list *records, enum stored_table table, const char *key,
+                           const char *text)
+{
+    add_record(records, stored_resource_of(table, text), key, text);
+}
+
+void stored_table_delete(struct record_list *records, enum stored_table table, const char *key)
+{
+    add_record(records, stored_resource_of(table, NULL), key, NULL);
+}
+
+void stored_table_put(struct record_list *records, const struct image *image,
+                      enum stored_table table, const char *key, const void *value)
+{
+    ASSERT(value != NULL);
+    LOCAL_ARENA(arena);
+    const char *text = stored_row_encode(table, key, value, stored_table_format(image), &arena);
+    stored_table_put_text(records, table, key, text);
+    /* Apache Kafka would keep the row under both resources, and its snapshot could revive the old
+     * value. */
+    const struct stored_row *old = stored_table_find(image, table, key);
+    const char *old_resource = stored_resource_of(table, old != NULL ? old->text : text);
+    if (strcmp(old_resource, stored_resource_of(table, text)) != 0) {
+        add_record(records, old_resource, key, NULL);
+    }
+}
+
+void stored_table_put_number(struct record_list *records, const struct image *image,
+                             enum stored_table table, const char *key, int64_t number)
+{
+    if (table == STORED_CLUSTER) {
+        stored_table_put(records, image, table, key, &(struct stored_fact){.number = number});
+    } else {
+        ASSERT(stored_table_defs[table].schema == &wire_stored_number);
+        stored_table_put(records, image, table, key, &(struct stored_number){number});
+    }
 }
 
 bool stored_table_of_resource(int type, struct wire_str name, enum stored_table *table)
 {
-    for (*table = 0; type == IMAGE_RESOURCE_BROKER && *table < STORED_TABLE_COUNT; ++*table) {
-        if (wire_str_is(name, tables[*table].broker_id)) {
-            return true;
-        }
-    }
-    return false;
+    *table = type == IMAGE_RESOURCE_BROKER ? stored_table_of(name, "", NULL) : STORED_TABLE_COUNT;
+    return *table != STORED_TABLE_COUNT;
 }
 
 bool stored_table_has_drain(const struct image *image, int32_t broker_id)
 {
-    char key[16];
-    snprintf(key, sizeof key, "%" PRId32, broker_id);
-    return stored_table_get(image, STORED_DRAINS, key) != NULL;
+    return stored_table_has(image, STORED_DRAINS, stored_key_of_broker(broker_id).text);
 }
 
 int64_t stored_table_blocks_offset(const struct image *image)
 {
-    const char *offset = stored_table_get(image, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET);
-    return offset != NULL ? strtoll(offset, NULL, 10) : -1;
+    return stored_table_number(image, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET);
 }
 
-void stored_table_apply(struct image *image, enum stored_table table, const char *key,
-                        const char *value)
+void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
+                        const char *text)
 {
+    enum stored_table table = stored_table_of(resource, key, text);
     size_t key_size = strlen(key);
-    if (value == NULL) {
-        pmap_remove(&image->tables[table], KEY_TEXT(key, key_size));
+    const struct stored_row *old = stored_table_find(image, table, key);
+    if (old != NULL) {
+        pmap_remove(old->status == STORED_READABLE ? &image->tables[table]
+                                                   : &image->unreadable_rows[table],
+                    KEY_TEXT(key, key_size));
+    }
+    if (text == NULL) {
         return;
     }
-    struct row_node *node = mem_alloc(sizeof *node + key_size + strlen(value) + 2);
+    struct row_node *node = mem_alloc(sizeof *node + key_size + strlen(text) + 2);
     node->value = (struct pmap_value){1, plain_node_free};
-    node->pub.key = memcpy(node->text, key, key_size + 1);
-    node->pub.value = memcpy(node->text + key_size + 1, value, strlen(value) + 1);
-    pmap_put(&image->tables[table], KEY_TEXT(key, key_size), &node->value);
+    node->pub = stored_row_parse(table, memcpy(node->text, key, key_size + 1),
+                                 memcpy(node->text + key_size + 1, text, strlen(text) + 1));
+    pmap_put(node->pub.status == STORED_READABLE ? &image->tables[table]
+                                                 : &image->unreadable_rows[table],
+             KEY_TEXT(key, key_size), &node->value);
 }

@@ -344,6 +344,9 @@
       "Registered brokers that are not fenced.")                                                   \
     X(METRIC_FENCED_BROKERS, "kafka_controller_kafkacontroller_fencedbrokercount", "gauge", "",    \
       "Registered brokers that are fenced.")                                                       \
+    X(METRIC_UNREADABLE_ROWS, "barnabas_controller_unreadable_rows", "gauge", "",                  \
+      "Rows of the stored tables that are malformed or that a later release wrote. They are "      \
+      "kept.")                                                                                     \
     X(METRIC_DELEGATION_TOKENS, "barnabas_controller_delegation_tokens", "gauge", "",              \
       "Delegation tokens, including expired ones that have not been removed yet.")                 \
     X(METRIC_TOPICS, "kafka_controller_kafkacontroller_globaltopiccount", "gauge", "",             \

@@ -182,7 +182,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
     bool was_moving = assigned_dir != NULL && log_dir_remnants(assigned_dir, &replica->key.topic_id,
                                                                replica->key.partition) != 0;
     bool unconfirmed = held_directory_is_unconfirmed(assigned);
-    bool undeleted = held_topic_undelete_epoch(manager->image, &replica->key.topic_id) >= 0;
+    bool undeleted = held_topic_was_undeleted(manager->image, &replica->key.topic_id);
     if (existing == NULL && undeleted && assigned_dir == NULL) {
         existing = held_replicas_find_dir(manager, replica->topic, &replica->key.topic_id,
                                           replica->key.partition);

@@ -90,7 +90,7 @@ void held_replicas_report_lost(struct replica_manager *manager, struct arena *ar
             snprintf(manager->next_held_key, sizeof manager->next_held_key, "%s", row->key);
             break;
         }
-        if (!held_topic_parse(row, arena, &topic) ||
+        if (!stored_row_read(row, arena, &topic) ||
             !held_topic_get_state(manager->image, &topic, arena, &state)) {
             continue;
         }

@@ -44,9 +44,9 @@ void principal_unref(struct principal *principal)
 
 bool principal_is_blocked(const struct principal *principal, const struct image *image)
 {
-    return stored_table_get(image, STORED_BLOCKED_PRINCIPALS, principal->text) != NULL ||
+    return stored_table_has(image, STORED_BLOCKED_PRINCIPALS, principal->text) ||
            (principal->token_requester != NULL &&
-            stored_table_get(image, STORED_BLOCKED_PRINCIPALS, principal->token_requester) != NULL);
+            stored_table_has(image, STORED_BLOCKED_PRINCIPALS, principal->token_requester));
 }
 
 struct wire_bytes principal_serialize(const struct principal *principal, struct arena *arena)

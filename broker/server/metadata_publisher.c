@@ -182,8 +182,8 @@ static enum outcome release_offsets(struct publication *p)
         int count = 0;
         FOR_EACH_ROW(row, p->old_image, STORED_HELD_TOPICS, "") {
             struct held_topic topic;
-            if (stored_table_get(p->broker->image, STORED_HELD_TOPICS, row->key) == NULL &&
-                held_topic_parse(row, &arena, &topic)) {
+            if (!stored_table_has(p->broker->image, STORED_HELD_TOPICS, row->key) &&
+                stored_row_read(row, &arena, &topic)) {
                 names[count++] = wire_str_dup(&arena, topic.name);
             }
         }

@@ -1,4 +1,4 @@
-/* Writes the cluster's description: its topics, committed offsets, ACLs and quotas.
+/* Writes the cluster's description: its topics, committed offsets, ACLs, quotas and stored rows.
  *
  * Happy path: every remote.backup.interval.ms, the leader of the first partition of
  * __remote_log_metadata fetches the offsets from the coordinators, deletes the descriptions of the
@@ -204,7 +204,7 @@ static void add_held_topic(struct cluster_task *task, const struct stored_row *r
     struct arena *arena = &task->arena;
     struct held_topic topic;
     struct held_topic_state state;
-    if (held_topic_parse(row, arena, &topic) && topic.has_remote_data &&
+    if (stored_row_read(row, arena, &topic) && topic.has_remote_data &&
         held_topic_get_state(task->image, &topic, arena, &state) && state.partitions.count > 0) {
         struct backup_cluster_topic *out =
             &task->content.topics.items[task->content.topics.count++];
@@ -234,6 +234,25 @@ static void add_quota(struct cluster_task *task, const struct image_entry *entry
         out->entity.items[out->entity.count].entity_type = wire_str(image_quota_type_names[i]);
         out->entity.items[out->entity.count].entity_name = wire_str(entry->quota.entity.name[i]);
         out->entity.count += entry->quota.entity.has[i];
+    }
+}
+
+static void add_rows(struct cluster_task *task)
+{
+    struct backup_cluster *out = &task->content;
+    size_t count = 0;
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        count += stored_table_defs[table].is_backed_up ? stored_table_count(task->image, table) : 0;
+    }
+    ITEMS_RESERVE(&task->arena, out->rows, count);
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        if (!stored_table_defs[table].is_backed_up) {
+            continue;
+        }
+        FOR_EACH_ROW_OF_ANY_STATUS(row, task->image, table) {
+            out->rows.items[out->rows.count++] = (struct backup_cluster_row){
+                wire_str(stored_table_defs[table].name), wire_str(row->key), wire_str(row->text)};
+        }
     }
 }
 
@@ -268,6 +287,7 @@ static void describe_cluster(struct cluster_task *task)
     FOR_EACH_ENTRY(entry, image, IMAGE_QUOTA) {
         add_quota(task, entry);
     }
+    add_rows(task);
     HASH_FOREACH(group, task->cluster->groups) {
         out->groups.items[out->groups.count] = (struct backup_cluster_group){
             .group_id = {group->id, (int32_t)group->hh.keylen},

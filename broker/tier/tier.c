@@ -11,6 +11,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
+#include "common/wire/messages/stored_values.h"
 
 enum {
     /* A slice's budget. Each remote segment costs 1. */
@@ -284,16 +285,25 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     return tier;
 }
 
+static void set_backup_id(struct tier *tier)
+{
+    LOCAL_ARENA(arena);
+    const struct stored_row *row =
+        stored_table_find(tier->config.image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
+    /* An unreadable row gives the zero id, which owns no stored object. */
+    struct stored_fact creation = {0};
+    (void)stored_row_read(row, &arena, &creation);
+    snprintf(tier->backup_id, sizeof tier->backup_id, "%s%s%.*s", tier->config.cluster_id,
+             row != NULL ? "_" : "", row != NULL ? 8 : 0, UUID_TEXT(&creation.id));
+}
+
 void tier_apply(struct tier *tier, const struct image_delta *delta)
 {
     if (tier == NULL || tier->is_stopping) {
         return;
     }
     if (tier->backup_id[0] == '\0') {
-        const char *suffix =
-            stored_table_get(tier->config.image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
-        snprintf(tier->backup_id, sizeof tier->backup_id, "%s%s%.8s", tier->config.cluster_id,
-                 suffix != NULL ? "_" : "", suffix != NULL ? suffix : "");
+        set_backup_id(tier);
     }
     int64_t offset = image_offset(tier->config.image);
     tier->was_image_replaced =

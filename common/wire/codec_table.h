@@ -77,6 +77,14 @@ size_t wire_element_size(const struct wire_field *field);
 /* Returns true if the field's value at `at` is its default, which a tagged field omits. */
 bool wire_field_is_default(const struct wire_field *f, const uint8_t *at);
 
+/* Returns the value at `at` of an integer field, or of one of its elements. */
+int64_t wire_field_integer(const struct wire_field *f, const void *at);
+
+static inline bool wire_field_is_integer(const struct wire_field *f)
+{
+    return f->kind >= WIRE_KIND_I8 && f->kind <= WIRE_KIND_I64 && !(f->flags & WIRE_ARRAY);
+}
+
 static inline bool wire_field_exists(const struct wire_field *f, int16_t version)
 {
     return version >= f->min && version <= f->max;

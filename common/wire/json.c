@@ -55,25 +55,6 @@ static void append_double(struct bytes *out, double value)
     bytes_printf(out, "%.*f", decimals > 1 ? decimals : 1, value);
 }
 
-static int64_t integer_at(const struct wire_field *f, const void *at)
-{
-    switch ((enum wire_kind)f->kind) {
-    case WIRE_KIND_I8:
-        return *(const int8_t *)at;
-    case WIRE_KIND_I16:
-        return *(const int16_t *)at;
-    case WIRE_KIND_U16:
-        return *(const uint16_t *)at;
-    case WIRE_KIND_I32:
-        return *(const int32_t *)at;
-    case WIRE_KIND_U32:
-        return *(const uint32_t *)at;
-    default:
-        ASSERT(f->kind == WIRE_KIND_I64);
-        return *(const int64_t *)at;
-    }
-}
-
 static void append_struct(const struct writer *w, const struct wire_struct *type, const void *at);
 
 static void append_element(const struct writer *w, const struct wire_field *f, const void *at)
@@ -94,7 +75,7 @@ static void append_element(const struct writer *w, const struct wire_field *f, c
     } else if (f->kind == WIRE_KIND_STRUCT) {
         append_struct(w, f->type, at);
     } else {
-        bytes_printf(w->out, "%" PRId64, integer_at(f, at));
+        bytes_printf(w->out, "%" PRId64, wire_field_integer(f, at));
     }
 }
 

@@ -169,3 +169,22 @@ enum err wire_get_response_header(struct wire_in *in, int16_t api_key, int16_t a
     }
     return in->error;
 }
+
+int64_t wire_field_integer(const struct wire_field *f, const void *at)
+{
+    switch ((enum wire_kind)f->kind) {
+    case WIRE_KIND_I8:
+        return *(const int8_t *)at;
+    case WIRE_KIND_I16:
+        return *(const int16_t *)at;
+    case WIRE_KIND_U16:
+        return *(const uint16_t *)at;
+    case WIRE_KIND_I32:
+        return *(const int32_t *)at;
+    case WIRE_KIND_U32:
+        return *(const uint32_t *)at;
+    default:
+        ASSERT(f->kind == WIRE_KIND_I64);
+        return *(const int64_t *)at;
+    }
+}

@@ -6,6 +6,13 @@
 
 enum { HEALING_MAX_LISTED_MOVES = 100, HEALING_MAX_DECISIONS = 50 };
 
+/* Stored rows have the numbers of the next three enums. */
+
+/* What calls for a goal, apart from an operator's request. */
+enum cause { CAUSE_NONE, CAUSE_BROKER_DOWN, CAUSE_DIRECTORY_FAILED, CAUSE_PLACEMENT };
+/* A declined goal is one that an operator has cancelled. */
+enum goal_status { GOAL_AUTOMATIC, GOAL_REQUESTED, GOAL_DECLINED, GOAL_DONE };
+
 /* Why replicas move, most urgent first. A goal is a trigger and, for most triggers, a broker. */
 enum healing_trigger {
     HEALING_REBUILD, /* The broker is down, or one of its log directories has failed. */

@@ -5,6 +5,7 @@
 #include "console/manifest/manifest.h"
 #include "console/model/json_strings.h"
 #include "console/model/security_syntax.h"
+#include "common/wire/stored_rows.h"
 
 static void set_text(json_t *object, const char *key, const char *text)
 {
@@ -109,6 +110,25 @@ static json_t *encode_entries(struct security_list entries, const char *prefix)
     return list;
 }
 
+/* An exported stored table has the section with its name. */
+static const char *const sections[] = {
+    [SECURITY_ACL] = "acls", [SECURITY_QUOTA] = "quotas", [SECURITY_POLICY] = "policies"};
+
+static void add_section(json_t *root, const struct model *m, enum security_kind kind,
+                        const char *prefix, json_t *gaps)
+{
+    char why[TEXT_MAX];
+    if (m->parts[security_kinds[kind].part].state != MODEL_READ) {
+        if (security_unavailable(m, kind, why) == NULL) {
+            text_add(why, "%ss could not be read in time", security_kinds[kind].noun);
+        }
+        json_array_append_new(gaps, json_text_encode(why));
+    } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
+        json_object_set_new(root, sections[kind],
+                            encode_entries(m->security.entries[kind], prefix));
+    }
+}
+
 json_t *export_manifest(const struct model *m, const char *prefix, const char *known_gap)
 {
     json_t *root = json_object();
@@ -125,21 +145,14 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
             json_array_append_new(topics, encode_topic(&m->topics[i], gaps));
         }
     }
-    enum security_kind last =
-        m->parts[MODEL_POLICIES].is_unsupported ? SECURITY_QUOTA : SECURITY_POLICY;
-    for (enum security_kind kind = SECURITY_ACL; kind <= last; kind++) {
-        char why[TEXT_MAX];
-        if (m->parts[security_kinds[kind].part].state != MODEL_READ) {
-            if (security_unavailable(m, kind, why) == NULL) {
-                text_add(why, "%ss could not be read in time", security_kinds[kind].noun);
-            }
-            json_array_append_new(gaps, json_text_encode(why));
-        } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
-            json_object_set_new(root,
-                                kind == SECURITY_ACL     ? "acls"
-                                : kind == SECURITY_QUOTA ? "quotas"
-                                                         : "policies",
-                                encode_entries(m->security.entries[kind], prefix));
+    add_section(root, m, SECURITY_ACL, prefix, gaps);
+    add_section(root, m, SECURITY_QUOTA, prefix, gaps);
+    FOR_EACH(table, stored_table_defs, STORED_TABLE_COUNT) {
+        int kind = FIND_INDEX(i, (int)ARRAY_LENGTH(sections), str_equal(sections[i], table->name));
+        ASSERT(kind >= 0 || !table->is_exported);
+        /* Apache Kafka has no stored tables, so their absence is not a gap. */
+        if (table->is_exported && !m->parts[security_kinds[kind].part].is_unsupported) {
+            add_section(root, m, (enum security_kind)kind, prefix, gaps);
         }
     }
     /* Without this key, the file also suits a cluster of Apache Kafka. */

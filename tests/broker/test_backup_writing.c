@@ -11,6 +11,8 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
+#include "broker/controller/controller_internal.h"
+#include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 
@@ -632,11 +634,24 @@ static void acls_quotas_and_the_offsets_that_acls_hide_are_saved(void **state)
     struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
     raw_conn_call(c, WIRE_ALTER_CLIENT_QUOTAS, 1, quotas, &arena);
     raw_conn_free(c);
+    struct record_list rows = {0};
+    stored_table_put_text(&rows, STORED_POLICIES, "a partitions", "1..4");
+    stored_table_put_text(&rows, STORED_BLOCKED_PRINCIPALS, "User:eve", "@v9:00");
+    stored_table_put_text(&rows, STORED_MAINTENANCE, "1", "5");
+    assert_int_equal(
+        controller_append(brokers_get(t, brokers_active_controller(t))->broker->controller, &rows,
+                          true),
+        ERR_NONE);
+    record_list_free(&rows);
     assert_int_equal(described_cluster()->groups.count, 0);
     brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.interval.ms", "1000");
     brokers_run(t, 6000);
     const struct backup_cluster *cluster = described_cluster();
     assert_true(cluster->acls.count == 6 && wire_str_is(cluster->acls.items->principal, "User:*"));
+    assert_int_equal(cluster->rows.count, 2);
+    assert_true(wire_str_is(cluster->rows.items[0].table, "policies") &&
+                wire_str_is(cluster->rows.items[0].text, "1..4"));
+    assert_true(wire_str_is(cluster->rows.items[1].key, "User:eve"));
     assert_true(cluster->quotas.count == 1 && cluster->quotas.items->entity.count == 1);
     assert_true(wire_str_is(cluster->quotas.items->entity.items->entity_name, "c"));
     assert_true(cluster->groups.count == 1 && cluster->groups.items->offsets.items->offset == 7);

@@ -459,15 +459,15 @@ static void former_nodes_make_room_for_the_principals_of_new_ones(void **state)
         struct record_list records = {0};
         size_t room = stored_table_room(controller->image, STORED_NODE_PRINCIPALS);
         while (records.count < MIN(room, 1000)) {
-            stored_table_put(&records, STORED_NODE_PRINCIPALS, arena_printf(&arena, "%d 9", id++),
-                             "User:node");
+            stored_table_put_text(&records, STORED_NODE_PRINCIPALS,
+                                  arena_printf(&arena, "%d 9", id++), "User:node");
         }
         assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
         record_list_free(&records);
     }
     brokers_run(t, 2000);
     assert_true(stored_table_room(controller->image, STORED_NODE_PRINCIPALS) > 0);
-    assert_non_null(stored_table_get(controller->image, STORED_NODE_PRINCIPALS, "1 9"));
+    assert_non_null(stored_table_find(controller->image, STORED_NODE_PRINCIPALS, "1 9"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -226,8 +226,8 @@ static void test_invalid_rules(void **state)
     }
     assert_int_equal(describe()->rules.count, 0);
     struct record_list records = {0};
-    stored_table_put(&records, STORED_POLICIES, "a total.topics", "many");
-    stored_table_put(&records, STORED_POLICIES, "x", "");
+    stored_table_put_text(&records, STORED_POLICIES, "a total.topics", "many");
+    stored_table_put_text(&records, STORED_POLICIES, "b partitions", "@v9:00");
     assert_int_equal(controller_append(active(), &records, true), ERR_NONE);
     record_list_free(&records);
     PASSES(rule("", "partitions", "1"));
@@ -235,6 +235,8 @@ static void test_invalid_rules(void **state)
     REFUSED(create("a", 2));
     PASSES(create("a", 1));
     PASSES(rule("a", "total.topics", NULL));
+    assert_non_null(strstr(wire_str_dup(&arena, describe()->warning), "is unreadable"));
+    PASSES(rule("b", "partitions", NULL));
     assert_int_equal(describe()->warning.size, -1);
 }
 

@@ -132,7 +132,10 @@ static const struct restore_topic_response *send_restore(int16_t expected)
     return response;
 }
 
-static const restored_topic *status_after(int64_t wait_ms, struct uuid id)
+typedef struct describe_restores_response_topic topic_status;
+typedef struct describe_restores_response_partition partition_status;
+
+static const topic_status *status_after(int64_t wait_ms, struct uuid id)
 {
     brokers_run(f.cluster, wait_ms);
     const struct describe_restores_response *response =
@@ -142,9 +145,9 @@ static const restored_topic *status_after(int64_t wait_ms, struct uuid id)
     return response->topics.items;
 }
 
-static const restored_topic *await_done(struct uuid id)
+static const topic_status *await_done(struct uuid id)
 {
-    const restored_topic *status = status_after(600, id);
+    const topic_status *status = status_after(600, id);
     for (int i = 0; i < 200 && status->state != RESTORE_DONE; i++) {
         status = status_after(200, id);
     }
@@ -155,7 +158,7 @@ static const restored_topic *await_done(struct uuid id)
     return status_after(600, id);
 }
 
-static const restored_topic *restore(void)
+static const topic_status *restore(void)
 {
     return await_done(send_restore(KAFKA_NONE)->topic_id);
 }
@@ -216,6 +219,18 @@ static void take_over(void)
     assert_int_equal(response->error_code, KAFKA_NONE);
 }
 
+static void restores_with_versioned_rows(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    brokers_run(f.cluster, 70000);
+    assert_int_equal(stored_table_format(brokers_get(f.cluster, 1)->broker->image),
+                     STORED_FORMAT_VERSIONED);
+    assert_int_equal(restore()->partitions.items->borrowed_segment_count, 4);
+    assert_int_equal(read_from("t", 0), END);
+}
+
 static void borrows_segments_and_never_deletes_them(void **state)
 {
     (void)state;
@@ -224,7 +239,7 @@ static void borrows_segments_and_never_deletes_them(void **state)
     replace_cluster(THREE_BROKERS);
     size_t objects = count_old_objects();
     fail_gets(".log");
-    const restored_topic *status = restore();
+    const topic_status *status = restore();
     tiered_set_outage(f.cluster, false);
     assert_int_equal(status->partitions.items->borrowed_segment_count, 4);
     assert_int_equal(status->clamped_offset_count, 1);
@@ -289,7 +304,7 @@ static void a_download_survives_a_failover_while_clients_wait(void **state)
     int32_t leader = brokers_leader(f.cluster, "t");
     brokers_kill(f.cluster, leader);
     sim_store_peek(f.cluster->sim, old_log_key(2 * SEGMENT))->data[100] ^= 1;
-    const restored_topic *status = await_done(id);
+    const topic_status *status = await_done(id);
     assert_int_equal(status->kept_offset_count, 1);
     assert_int_equal(status->partitions.items->error_message.size, 0);
     assert_int_equal(stable_offset(&f), 7);
@@ -368,19 +383,20 @@ static void either_side_of_a_damaged_batch_can_be_downloaded(void **state)
     request.on_gap = RESTORE_GAP_KEEP_AFTER;
     send_restore(KAFKA_TOPIC_ALREADY_EXISTS);
     request.name = wire_str("u");
-    const restored_partition *status = restore()->partitions.items;
+    const partition_status *status = restore()->partitions.items;
     assert_contains(status->omission, key);
     assert_int_equal(status->start_offset, 2 * SEGMENT);
     assert_int_equal(read_from("u", 2 * SEGMENT), 2 * SEGMENT);
 }
 
-static int16_t send_report(const restored_topic *topic, int32_t epoch, restored_partition row)
+static int16_t send_report(const topic_status *topic, int32_t epoch, restored_partition row)
 {
-    struct update_restore_request report = {.topic_id = topic->topic_id,
-                                            .partition = row.partition,
-                                            .leader_epoch = epoch,
-                                            .partition_row =
-                                                wire_str(restores_format_partition(row, &f.arena))};
+    struct update_restore_request report = {
+        .topic_id = topic->topic_id,
+        .partition = row.partition,
+        .leader_epoch = epoch,
+        .partition_row = wire_str(
+            stored_row_encode(STORED_RESTORED_PARTITIONS, "", &row, STORED_FORMAT_0_10, &f.arena))};
     struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
     const struct update_restore_response *response =
         raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, &report, &f.arena);
@@ -392,8 +408,8 @@ static void a_replaced_leader_cannot_report(void **state)
 {
     (void)state;
     replace_cluster(ONE_BROKER);
-    const restored_topic *status = restore();
-    assert_int_equal(send_report(status, status->first_leader_epoch - 1, *status->partitions.items),
+    const topic_status *status = restore();
+    assert_int_equal(send_report(status, status->first_leader_epoch - 1, (restored_partition){0}),
                      KAFKA_FENCED_LEADER_EPOCH);
 }
 
@@ -416,7 +432,7 @@ static void a_known_outcome_holds_and_a_live_producer_may_have_the_same_id(void 
     int64_t old_id = f.id;
     assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
     assert_int_equal(f.id, old_id);
-    const restored_partition *status = restore()->partitions.items;
+    const partition_status *status = restore()->partitions.items;
     assert_int_equal(status->aborted_count, 0);
     assert_int_equal(list_committed(&f, -1), status->end_offset + 2);
     assert_int_equal(producer_ids_next(brokers_get(f.cluster, 1)->broker), -1);
@@ -437,7 +453,7 @@ static void a_transaction_that_is_cut_is_aborted_and_reported(void **state)
     sim_store_remove(f.cluster->sim, tiered_find_object(f.cluster, "/0000000000000000001", ".log"));
     request.on_gap = RESTORE_GAP_KEEP_BEFORE;
     request_download();
-    const restored_partition *status = restore()->partitions.items;
+    const partition_status *status = restore()->partitions.items;
     assert_int_equal(status->aborted_count, 1);
     assert_int_equal(status->aborted.items->producer_id, old_id);
     assert_int_equal(fetch_committed(&f, 0)->aborted_transactions.count, 1);
@@ -454,7 +470,7 @@ static void a_download_obeys_the_fetch_quota(void **state)
                        "remote.log.manager.fetch.max.bytes.per.second", "200");
     request_download();
     struct uuid id = send_restore(KAFKA_NONE)->topic_id;
-    const restored_partition *status = status_after(8000, id)->partitions.items;
+    const partition_status *status = status_after(8000, id)->partitions.items;
     assert_in_range(status->restored_bytes, 1, status->total_bytes - 1);
     await_done(id);
 }
@@ -506,7 +522,7 @@ static void a_delayed_report_does_not_rewind_a_group(void **state)
     replace_cluster(ONE_BROKER);
     struct uuid id = send_restore(KAFKA_NONE)->topic_id;
     fail_gets("/cluster/");
-    const restored_topic *status = status_after(3000, id);
+    const topic_status *status = status_after(3000, id);
     assert_int_equal(status->state, RESTORE_OFFSETS);
     tiered_set_outage(f.cluster, false);
     for (int i = 0; i < 300; i++) {
@@ -525,7 +541,7 @@ static void last_segments_with_damaged_indexes_are_downloaded(void **state)
     replace_cluster(THREE_BROKERS);
     damage_objects("old/*00015-*.indexes");
     damage_objects("old/*00010-*.rsm-manifest");
-    const restored_partition *status = restore()->partitions.items;
+    const partition_status *status = restore()->partitions.items;
     assert_int_equal(status->borrowed_segment_count, 2);
     assert_int_equal(status->omission.size, 0);
     assert_int_equal(read_from("t", 0), END);
@@ -573,7 +589,7 @@ static void a_take_over_downloads_once_and_passes_damage(void **state)
     damage_objects("old/*00005-*.log");
     damage_objects("old/*00015-*.indexes");
     tiered_set_outage(f.cluster, false);
-    const restored_partition *status = status_after(40000, id)->partitions.items;
+    const partition_status *status = status_after(40000, id)->partitions.items;
     assert_int_equal(status->borrowed_segment_count, 1);
     assert_contains(status->error_message, "damaged");
     fail_gets("old/");
@@ -620,7 +636,7 @@ static void many_partitions_keep_the_download_slots_busy(void **state)
     call(1, WIRE_CREATE_PARTITIONS, 3, body);
     replace_cluster(ONE_BROKER);
     request_download();
-    const restored_topic *status = status_after(8000, send_restore(KAFKA_NONE)->topic_id);
+    const topic_status *status = status_after(8000, send_restore(KAFKA_NONE)->topic_id);
     assert_int_equal(status->partition_count, 300);
     assert_int_equal(status->state, RESTORE_DONE);
 }
@@ -708,6 +724,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
+        RESTORE_TEST(restores_with_versioned_rows),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),
         RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),

@@ -425,6 +425,7 @@ static void test_says_once_that_no_broker_is_spare(void **state)
 {
     (void)state;
     start("aaa", "123 231", "");
+    run(ROW_REVIEW_UPGRADE_DELAY_MS + 15000); /* The conversion of the rows appends records. */
     kill_broker(3);
     AWAIT(is_blocked(HEALING_REBUILD, 3, "no other broker"));
     int64_t offset = image_offset(image());
@@ -884,11 +885,15 @@ static void test_is_off_beside_an_older_node(void **state)
                     &(struct register_broker_record){
                         .broker_id = 9, .fenced = true, .cordoned_log_dirs = {NULL, -1}});
     /* The rows that other software has left behind may hold anything. */
-    stored_table_put(&records, STORED_MOVES, "x", "y");
-    stored_table_put(&records, STORED_CANCELLED_MOVES, "x", "y");
-    stored_table_put(&records, STORED_INTENTS, "fill:3", "status=99 rate=-1");
-    stored_table_put(&records, STORED_INTENTS, "rack:3", "");
-    stored_table_put(&records, STORED_DRAINS, "2", "status=3");
+    stored_table_put_text(&records, STORED_MOVES,
+                          stored_key_of_partition(&image_topic_by_name(image(), "t")->id, 0).text,
+                          "y");
+    stored_table_put_text(&records, STORED_CANCELLED_MOVES, "x", "y");
+    stored_table_put_text(&records, STORED_INTENTS, "fill:3", "status=99 rate=-1");
+    stored_table_put_text(&records, STORED_INTENTS, "rack:3", "");
+    stored_table_put_text(&records, STORED_DRAINS, "2",
+                          "status=3 cause=0 since=1 updated=2 rate=0 absent=0 moves=0 bytes=0");
+    stored_table_put_text(&records, STORED_DRAINS, "1", "@v9:00");
     assert_int_equal(controller_append(node(0)->broker->controller, &records, true), ERR_NONE);
     record_list_free(&records);
     alter(HEALING_RESUME, 0, CLUSTER);
@@ -897,7 +902,13 @@ static void test_is_off_beside_an_older_node(void **state)
     assert_true(is_blocked(HEALING_DRAIN, 2, "node 9"));
     assert_int_equal(try_alter(HEALING_START, HEALING_FILL, 3), KAFKA_UNSUPPORTED_VERSION);
     call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 9});
+    assert_int_equal(stored_table_count_unreadable(image()), 5);
+    /* An unreadable drain moves nothing, and stays until an operator cancels it. */
+    sim_run_for(nodes->sim, 20000);
+    assert_true(replicas_on(1) == 1 && stored_table_has_drain(image(), 1));
+    alter(HEALING_CANCEL, HEALING_DRAIN, 1);
     await_empty(2);
+    assert_int_equal(stored_table_count_unreadable(image()), 3);
 }
 
 static void test_a_fill_balances_the_leaders(void **state)

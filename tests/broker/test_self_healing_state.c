@@ -17,6 +17,9 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/partition_change_record.h"
 #include "common/wire/messages/produce.h"
+#include "common/wire/messages/broker_registration.h"
+#include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/unregister_broker_record.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -137,12 +140,12 @@ static void put_move(int32_t index, int32_t to, int64_t rate)
 {
     struct owned_move move = {.topic_id = topic()->id,
                               .partition = index,
-                              .trigger = "rebuild",
+                              .trigger = HEALING_REBALANCE,
                               .broker_id = -1,
                               .bytes_per_second = rate,
                               .target = {topic()->partitions[index]->leader, to},
                               .target_count = 2};
-    owned_move_put(&records, &move);
+    owned_move_put(&records, image(), &move);
 }
 
 static void put_reassignment(int32_t index, int32_t to)
@@ -259,12 +262,12 @@ static void test_rows_are_not_configs(void **state)
 {
     (void)state;
     struct image *before = image_clone(image());
-    stored_table_put(&records, STORED_CLUSTER, "log.retention.ms", "1");
-    stored_table_put(&records, STORED_CLUSTER, "", "");
-    stored_table_put(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER, NULL);
+    stored_table_put_text(&records, STORED_CLUSTER, "log.retention.ms", "1");
+    stored_table_put_text(&records, STORED_CLUSTER, "", "");
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
     commit();
     assert_int_equal(image_configs_count(image()), image_configs_count(before));
-    assert_non_null(stored_table_get(before, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
+    assert_non_null(stored_table_find(before, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
     assert_int_equal(stored_table_room(image(), STORED_CLUSTER) + 1,
                      stored_table_room(before, STORED_CLUSTER));
     image_free(before);
@@ -283,38 +286,90 @@ static void test_rows_are_not_configs(void **state)
 
     struct image *snapshot = image_new();
     assert_int_equal(image_write(image(), load_record, snapshot), ERR_NONE);
-    assert_non_null(stored_table_get(snapshot, STORED_CLUSTER, ""));
-    assert_string_equal(stored_table_get(snapshot, STORED_CLUSTER, "log.retention.ms"), "1");
-    assert_null(stored_table_get(snapshot, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
+    assert_non_null(stored_table_find(snapshot, STORED_CLUSTER, ""));
+    assert_string_equal(stored_table_find(snapshot, STORED_CLUSTER, "log.retention.ms")->text, "1");
+    assert_null(stored_table_find(snapshot, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
     image_free(snapshot);
 }
 
-#define KEY    "AAAAAAAAAAAAAAAAAAAABw:3"
-#define FIELDS "trigger=drain broker=4 rate=5 started=6 target="
+/* Registers a new broker whose private feature has `level`, or that lacks it if `level` is 0. */
+static int16_t register_with_level(int32_t id, int16_t level)
+{
+    struct broker_registration_request *request = request_new(WIRE_BROKER_REGISTRATION, &arena);
+    size_t count = 0;
+    const struct controller_feature *features = controller_default_features(&count);
+    __auto_type out = ITEMS_NEW(&arena, request->features, count + (level > 0));
+    FOR_EACH(in, features, count) {
+        *out++ = (__typeof__(*out)){wire_str(in->name), in->min, in->max};
+    }
+    if (level > 0) {
+        *out = (__typeof__(*out)){wire_str(BARNABAS_FEATURE), 0, level};
+    }
+    request->broker_id = id;
+    request->cluster_id = wire_str(controller()->config.cluster_id);
+    request->incarnation_id = uuid_from_number(1000 + (uint64_t)id);
+    *ITEMS_NEW(&arena, request->log_dirs, 1) = uuid_from_number(2000 + (uint64_t)id);
+    ITEMS_NEW(&arena, request->listeners, 1)->name = wire_str("PLAINTEXT");
+    struct raw_conn *c = raw_conn_new_at(&nodes->items[CONTROLLER - 1], 9093);
+    const struct broker_registration_response *response =
+        raw_conn_call(c, WIRE_BROKER_REGISTRATION, 4, request, &arena);
+    raw_conn_free(c);
+    return response->error_code;
+}
 
-static void test_move_rows(void **state)
+static void put_unregistration(int32_t id)
+{
+    record_list_add(&records, RECORD_UNREGISTER_BROKER, 0,
+                    &(struct unregister_broker_record){id, image_broker(image(), id)->epoch});
+}
+
+static size_t count_rows_in(enum stored_format format)
+{
+    size_t count = 0;
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        FOR_EACH_ROW(row, image(), table, "") {
+            count += stored_format_of(row->text) == format;
+        }
+    }
+    return count;
+}
+
+static void test_rows_are_converted_after_the_last_upgrade(void **state)
 {
     (void)state;
-    struct owned_move move;
-    assert_true(owned_move_parse(&(struct stored_row){KEY, FIELDS "1,2 later=field"}, &move));
-    assert_string_equal(move.trigger, "drain");
-    assert_true(move.partition == 3 && move.broker_id == 4 && move.bytes_per_second == 5 &&
-                move.started_ms == 6 && move.target_count == 2 && move.target[1] == 2);
-    static const struct stored_row malformed[] = {
-        {"", FIELDS "1"},
-        {KEY "x", FIELDS "1"},
-        {"A" KEY, FIELDS "1"},
-        {KEY, ""},
-        {KEY, FIELDS},
-        {KEY, FIELDS "1,"},
-        {KEY, FIELDS "-1"},
-        {KEY, FIELDS "2147483648"},
-        {KEY, FIELDS "1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2,3"},
-        {KEY, "trigger=sixteen-letters. broker=4 rate=5 started=6 target=1"},
-        {KEY, "trigger=drain broker=4 rate=9223372036854775808 started=6 target=1"}};
-    for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++) {
-        assert_false(owned_move_parse(&malformed[i], &move));
+    enum { PREVIOUS_BROKER = 10, ROWS = 450 };
+    assert_int_equal(register_with_level(PREVIOUS_BROKER, BARNABAS_LEVEL_SELF_HEALING), KAFKA_NONE);
+    put_unregistration(OLD_BROKER);
+    for (int32_t id = 0; id < ROWS; id++) {
+        stored_table_put_number(&records, image(), STORED_UNCLEAN_RESTARTS,
+                                stored_key_of_broker(id).text, 100 + id);
     }
+    stored_table_put_text(&records, STORED_MAINTENANCE, "77", "soon");
+    commit();
+    sim_run_for(nodes->sim, ROW_REVIEW_UPGRADE_DELAY_MS + 15000);
+    assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
+    put_unregistration(PREVIOUS_BROKER);
+    commit();
+    sim_run_for(nodes->sim, ROW_REVIEW_UPGRADE_DELAY_MS / 2);
+    assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
+
+    /* The next controller finishes the conversion. */
+    AWAIT(count_rows_in(STORED_FORMAT_VERSIONED) > 100, ROW_REVIEW_UPGRADE_DELAY_MS);
+    assert_true(count_rows_in(STORED_FORMAT_0_10) > 0);
+    nodes_kill(&nodes->items[CONTROLLER - 1]);
+    nodes_start(&nodes->items[CONTROLLER - 1]);
+    sim_run_for(nodes->sim, 15000);
+    assert_int_equal(count_rows_in(STORED_FORMAT_0_10), 0);
+    for (int32_t id = 0; id < ROWS; id++) {
+        assert_int_equal(
+            stored_table_number(image(), STORED_UNCLEAN_RESTARTS, stored_key_of_broker(id).text),
+            100 + id);
+    }
+    assert_int_equal(stored_table_count(image(), STORED_UNDELETED), 0);
+    assert_string_equal(stored_table_find(image(), STORED_MAINTENANCE, "77")->text, "soon");
+    assert_int_equal(register_with_level(11, BARNABAS_LEVEL_SELF_HEALING),
+                     KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(register_with_level(12, 0), KAFKA_NONE);
 }
 
 static void test_settings(void **state)
@@ -378,7 +433,7 @@ static void test_drained_broker_gets_no_replicas(void **state)
 {
     (void)state;
     nodes_kill(&nodes->items[2]); /* Without heartbeats, only the row excludes it. */
-    stored_table_put(&records, STORED_DRAINS, "3", "");
+    stored_table_put_text(&records, STORED_DRAINS, "3", "");
     commit();
     assert_int_equal(create_on(3, 3), KAFKA_INVALID_REPLICA_ASSIGNMENT);
     struct create_topics_request_topic wanted = {
@@ -410,13 +465,13 @@ static void test_cancelled_drain_keeps_operators_cordon(void **state)
 {
     (void)state;
     assert_int_equal(set_config("1", "cordoned.log.dirs", "*"), KAFKA_NONE);
-    stored_table_put(&records, STORED_DRAINS, "1", "");
-    stored_table_put(&records, STORED_DRAINS, "2", "");
+    stored_table_put_text(&records, STORED_DRAINS, "1", "");
+    stored_table_put_text(&records, STORED_DRAINS, "2", "");
     commit();
     sim_run_for(nodes->sim, HEARTBEAT_MS + 100);
     assert_true(is_described_as_cordoned(2));
     for (int32_t id = 1; id <= 2; id++) {
-        stored_table_put(&records, STORED_DRAINS, id == 1 ? "1" : "2", NULL);
+        stored_table_delete(&records, STORED_DRAINS, id == 1 ? "1" : "2");
         cordons_lift_drain(image(), &controller()->disk_usage, id, &records);
         commit();
         assert_int_equal(cordons_exclude_broker(image(), image_broker(image(), id)), id == 1);
@@ -528,7 +583,7 @@ int main(void)
         TEST(test_mixed_cluster),
         TEST(test_private_feature_is_not_advertised),
         TEST(test_rows_are_not_configs),
-        cmocka_unit_test(test_move_rows),
+        TEST(test_rows_are_converted_after_the_last_upgrade),
         TEST(test_settings),
         TEST(test_sizes_are_collected_in_slices),
         TEST(test_heartbeats_report_space_and_progress),

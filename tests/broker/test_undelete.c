@@ -126,6 +126,41 @@ static void cycle_power(void)
     brokers_run(t, 8000);
 }
 
+static void put_held_row(const char *text)
+{
+    struct controller *controller = brokers_get(t, 1)->broker->controller;
+    struct record_list records = {0};
+    stored_table_put_text(&records, STORED_HELD_TOPICS, UUID_TEXT(&id), text);
+    assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
+    record_list_free(&records);
+}
+
+static void test_a_hold_survives_its_conversion_and_an_unreadable_row(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    const struct stored_row *row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
+    assert_int_equal(stored_format_of(row->text), STORED_FORMAT_0_10);
+    brokers_run(t, ROW_REVIEW_UPGRADE_DELAY_MS + 15000);
+    row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
+    assert_int_equal(stored_format_of(row->text), STORED_FORMAT_VERSIONED);
+    const char *text = arena_strdup(&f->arena, row->text);
+
+    put_held_row("@v9:00");
+    brokers_run(t, 3000);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, 70000);
+    assert_int_equal(stored_table_count_unreadable(image()), 1);
+    assert_non_null(held_dir(1));
+    put_held_row(text);
+    brokers_run(t, 1000);
+    assert_int_equal(ALTER(id), KAFKA_NONE);
+    assert_int_equal(read_from(0), 10);
+}
+
 static void test_brings_back_records_configs_and_offsets(void **state)
 {
     (void)state;
@@ -360,7 +395,7 @@ static void test_upgraded_and_mixed_clusters_hold_nothing(void **state)
     start(ONE_BROKER);
     struct controller *controller = brokers_get(t, 1)->broker->controller;
     struct record_list records = {0};
-    stored_table_put(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER, NULL);
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
     assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
     assert_int_equal(list("t")->retention_ms, 0);
     brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "60000");
@@ -560,7 +595,7 @@ static void test_one_principal_cannot_displace_another(void **state)
         held.topic_id = uuid_from_number(1000 + i);
         held.deleted_by = wire_str("User:careless");
         held.deleted_offset++;
-        assert_true(held_topic_put(&records, &held, &(struct held_topic_state){0}, 1));
+        assert_true(held_topic_put(&records, image(), &held, &(struct held_topic_state){0}, 1));
     }
     assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
                      ERR_NONE);
@@ -650,6 +685,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),
+        cmocka_unit_test_teardown(test_a_hold_survives_its_conversion_and_an_unreadable_row, stop),
         cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),
         cmocka_unit_test_teardown(test_a_broker_that_missed_the_deletion_holds_its_replica, stop),
         cmocka_unit_test_teardown(test_only_a_complete_replica_leads, stop),

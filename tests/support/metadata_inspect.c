@@ -107,20 +107,6 @@ static bool compare_feature(void *ctx, const struct image_feature *a)
     return compare->equal;
 }
 
-struct compare_rows {
-    struct compare *compare;
-    const struct image *other;
-    enum stored_table table;
-};
-
-static bool compare_row(void *ctx, const struct stored_row *row)
-{
-    const struct compare_rows *rows = ctx;
-    const char *value = stored_table_get(rows->other, rows->table, row->key);
-    rows->compare->equal &= value != NULL && strcmp(value, row->value) == 0;
-    return rows->compare->equal;
-}
-
 bool image_equal(const struct image *a, const struct image *b)
 {
     if (a->topics.count != b->topics.count || a->brokers.count != b->brokers.count ||
@@ -147,7 +133,10 @@ bool image_equal(const struct image *a, const struct image *b)
     }
     for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
         compare.equal &= stored_table_count(a, table) == stored_table_count(b, table);
-        stored_table_each(a, table, "", compare_row, &(struct compare_rows){&compare, b, table});
+        FOR_EACH_ROW_OF_ANY_STATUS(row, a, table) {
+            const struct stored_row *other = stored_table_find(b, table, row->key);
+            compare.equal &= other != NULL && strcmp(other->text, row->text) == 0;
+        }
     }
     if (compare.equal && a != b) {
         struct image_delta delta = {0};

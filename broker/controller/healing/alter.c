@@ -90,11 +90,12 @@ static void check_drain(struct alteration *self)
 static void forget_cancelled_move(struct alteration *self, const struct stored_row *row)
 {
     enum healing_trigger trigger = (enum healing_trigger)self->request->trigger;
-    const struct image_partition *partition = row_find_partition(self->image, row->key);
-    struct goal_id id;
-    if (partition == NULL || !row_parse_goal_key(row->value, &id)) {
+    const struct image_partition *partition =
+        image_partition_of(self->image, &row->parts.topic_id, row->parts.index);
+    if (partition == NULL) {
         return;
     }
+    struct goal_id id = row_cancelled_goal(row);
     bool is_obstacle =
         !trigger_vacates(trigger) &&
         (!trigger_vacates(id.trigger) || !ids_contain(partition->replicas, id.broker_id));
@@ -102,7 +103,7 @@ static void forget_cancelled_move(struct alteration *self, const struct stored_r
         is_obstacle |= ids_contain(self->brokers, partition->replicas.ids[i]);
     }
     if (is_obstacle) {
-        stored_table_put(self->records, STORED_CANCELLED_MOVES, row->key, NULL);
+        stored_table_delete(self->records, STORED_CANCELLED_MOVES, row->key);
     }
 }
 
@@ -174,15 +175,18 @@ static void cancel_goal(struct alteration *self, int32_t broker_id)
 /* Adds or deletes a row that holds the current time. Returns false if nothing changes. */
 static bool set_mark(struct alteration *self, enum stored_table table, const char *key, bool is_set)
 {
-    if (is_set == (stored_table_get(self->image, table, key) != NULL)) {
+    if (is_set == stored_table_has(self->image, table, key)) {
         return false;
     }
     if (is_set && stored_table_room(self->image, table) <= self->records->count) {
         REFUSE(self, INVALID_REQUEST, "the cluster cannot store more marks; remove some first");
     }
-    int64_t wall_ms = env_wall_ms(self->healing->controller->env);
-    stored_table_put(self->records, table, key,
-                     is_set ? arena_printf(self->call->arena, "%" PRId64, wall_ms) : NULL);
+    if (is_set) {
+        stored_table_put_number(self->records, self->image, table, key,
+                                env_wall_ms(self->healing->controller->env));
+    } else {
+        stored_table_delete(self->records, table, key);
+    }
     return true;
 }
 
@@ -190,7 +194,7 @@ static void set_pause(struct alteration *self, int32_t broker_id)
 {
     ASSERT(broker_id == NO_BROKER);
     bool pauses = self->request->operation == HEALING_PAUSE;
-    if (set_mark(self, STORED_CLUSTER, PAUSED_KEY, pauses)) {
+    if (set_mark(self, STORED_CLUSTER, STORED_KEY_PAUSED, pauses)) {
         controller_audit(self->healing->controller, self->call, "%s self-healing",
                          pauses ? "paused" : "resumed");
     }
@@ -199,7 +203,7 @@ static void set_pause(struct alteration *self, int32_t broker_id)
 static void set_maintenance(struct alteration *self, int32_t broker_id)
 {
     bool begins = self->request->operation == HEALING_BEGIN_MAINTENANCE;
-    if (set_mark(self, STORED_MAINTENANCE, row_key_of_broker(broker_id).text, begins)) {
+    if (set_mark(self, STORED_MAINTENANCE, stored_key_of_broker(broker_id).text, begins)) {
         controller_audit(self->healing->controller, self->call,
                          "%s the maintenance of broker %" PRId32, begins ? "began" : "ended",
                          broker_id);

@@ -95,7 +95,7 @@ static void decide_state(struct healing *healing, int32_t failed_count)
         err_set(&healing->state_reason,
                 "node %" PRId32 " runs Apache Kafka or an older release, or has never started",
                 other_id);
-    } else if (stored_table_get(controller->image, STORED_CLUSTER, PAUSED_KEY) != NULL) {
+    } else if (stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_PAUSED)) {
         healing->state = HEALING_PAUSED;
         err_set(&healing->state_reason, "an operator has paused self-healing");
     } else if (failed_count > healing->config.max_failed_brokers) {

@@ -154,11 +154,12 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     add_moves(healing, call);
     ITEMS_RESERVE_EXACT(call->arena, response->maintenance,
                         stored_table_count(controller->image, STORED_MAINTENANCE));
-    FOR_EACH_ROW(row, controller->image, STORED_MAINTENANCE, "") {
-        response->maintenance.items[response->maintenance.count++] =
-            (struct describe_self_healing_response_maintenance){
-                .broker_id = row_parse_broker_key(row->key),
-                .since_ms = strtoll(row->value, NULL, 10)};
+    FOR_EACH_ROW_OF_ANY_STATUS(row, controller->image, STORED_MAINTENANCE) {
+        if (row->status != STORED_MALFORMED_KEY) {
+            response->maintenance.items[response->maintenance.count++] =
+                (struct describe_self_healing_response_maintenance){.broker_id = row->parts.node_id,
+                                                                    .since_ms = row->number};
+        }
     }
     size_t count = MIN(healing->decision_count, HEALING_MAX_DECISIONS);
     ITEMS_RESERVE_EXACT(call->arena, response->decisions, count);

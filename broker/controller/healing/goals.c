@@ -67,13 +67,14 @@ static enum cause find_cause(struct healing *healing, struct goal_id id)
                : trigger->find_cause(healing, healing_broker_of(healing, id.broker_id));
 }
 
-/* A row with an unknown key may be that of a later release, and is left alone. */
+/* A goal with an unreadable row is added too, so that an operator can cancel or request it. */
 static void add_stored_goals(struct healing *healing, enum stored_table table)
 {
-    FOR_EACH_ROW(row, healing->controller->image, table, "") {
-        struct goal_id id = {HEALING_DRAIN, row_parse_broker_key(row->key)};
-        if (id.broker_id != NO_BROKER || row_parse_goal_key(row->key, &id)) {
-            goal_of(healing, id);
+    FOR_EACH_ROW_OF_ANY_STATUS(row, healing->controller->image, table) {
+        enum healing_trigger trigger =
+            table == STORED_DRAINS ? HEALING_DRAIN : (enum healing_trigger)row->parts.index;
+        if (row->status != STORED_MALFORMED_KEY) {
+            goal_of(healing, (struct goal_id){trigger, row->parts.node_id});
         }
     }
 }
@@ -108,6 +109,9 @@ static void load_goal(struct healing *healing, struct goal *goal)
     if (goal->id.trigger == HEALING_DRAIN && goal->is_stored &&
         (row->status != GOAL_DONE || broker->replica_count > 0)) {
         row->status = GOAL_REQUESTED; /* Other software may have used the drained broker. */
+    }
+    if (row_is_goal_unreadable(healing->controller->image, goal->id)) {
+        row->status = GOAL_DECLINED; /* An operator may have cancelled the goal. */
     }
     if (goal->plan != NULL &&
         (goal->plan->row.updated_ms != row->updated_ms ||
@@ -405,8 +409,10 @@ void goals_store(struct healing *healing)
     bool is_balancing = false;
 
     HASH_FOREACH(goal, healing->goals) {
-        row_write_goal(healing->controller->image, goal->id, goal->is_stored ? &goal->row : NULL,
-                       &healing->records);
+        if (!row_is_goal_unreadable(healing->controller->image, goal->id)) {
+            row_write_goal(healing->controller->image, goal->id,
+                           goal->is_stored ? &goal->row : NULL, &healing->records);
+        }
         is_balancing |= trigger_balances(goal->id.trigger) && goal->is_stored && goal->is_wanted;
         if (!goal->is_stored && goal->row.cause == CAUSE_NONE) {
             remove_goal(healing, goal);

@@ -12,7 +12,7 @@ void healing_observe(struct healing *healing)
     const struct image *image = healing->controller->image;
     healing->config = self_healing_config_resolve(
         healing->controller->config.settings,
-        stored_table_get(image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER) != NULL);
+        stored_table_has(image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
     healing->fingerprint = 1;
     fingerprint_add(healing, healing->config.disk_threshold_percent);
     fingerprint_add(healing, (int64_t)image_partition_count(image));

@@ -7,8 +7,6 @@
 #include "broker/metadata/owned_moves.h"
 #include "common/placement/placement.h"
 
-#define PAUSED_KEY "self.healing.paused" /* in STORED_CLUSTER */
-
 enum {
     STEP_INTERVAL_MS = 1000,
     GOALS_MAX = 2000,       /* Fewer than a table holds. */
@@ -16,9 +14,6 @@ enum {
     /* The time that a broker gets to restart, unless the delay of a rebuild is shorter. */
     RESTART_GRACE_MS = 60000
 };
-
-/* What calls for a goal, apart from an operator's request. Rows store the numbers. */
-enum cause { CAUSE_NONE, CAUSE_BROKER_DOWN, CAUSE_DIRECTORY_FAILED, CAUSE_PLACEMENT };
 
 /* Why moves cannot start or finish. The lower numbers are those of enum placement_cause. */
 enum obstacle {
@@ -71,9 +66,6 @@ struct goal_id {
     enum healing_trigger trigger;
     int32_t broker_id; /* NO_BROKER for a goal of the whole cluster */
 };
-
-/* Rows store the numbers. A declined goal is one that an operator has cancelled. */
-enum goal_status { GOAL_AUTOMATIC, GOAL_REQUESTED, GOAL_DECLINED, GOAL_DONE };
 
 /* The stored part of a goal. Times are Unix times. */
 struct goal_row {
@@ -194,8 +186,8 @@ struct healing {
         int64_t finished_ms;
         int64_t interval_ms;
     } plan;
-    struct owned_move_key sweep_from; /* the next row of STORED_CANCELLED_MOVES to check */
-    struct record_list records;       /* of the current step, like `audit` */
+    struct stored_key sweep_from; /* the next row of STORED_CANCELLED_MOVES to check */
+    struct record_list records;   /* of the current step, like `audit` */
     struct audit_batch audit;
     struct decision {
         int64_t time_ms; /* Unix time */
@@ -246,17 +238,9 @@ bool trigger_balances(enum healing_trigger trigger);
 
 /* rows.c */
 
-struct row_key {
-    char text[32];
-};
-struct row_key row_key_of_broker(int32_t broker_id);
-struct row_key row_key_of_goal(struct goal_id id);
-/* Parses the result of row_key_of_goal(). Returns false for any other text. */
-bool row_parse_goal_key(const char *text, struct goal_id *id);
-/* Returns NO_BROKER unless `text` is a result of row_key_of_broker(). */
-int32_t row_parse_broker_key(const char *text);
-/* Returns false, and leaves *row as it is, if the goal has no row. */
+/* Returns false, and leaves *row as it is, unless the goal has a readable row. */
 bool row_read_goal(const struct image *image, struct goal_id id, struct goal_row *row);
+bool row_is_goal_unreadable(const struct image *image, struct goal_id id);
 /* Adds a record if the stored row differs. A NULL `row` deletes it. */
 void row_write_goal(const struct image *image, struct goal_id id, const struct goal_row *row,
                     struct record_list *records);
@@ -264,9 +248,9 @@ bool row_has_maintenance(const struct image *image, int32_t broker_id);
 /* Returns true if a cancelled move keeps `trigger` from moving the partition. Any thread. */
 bool row_pins_partition(const struct image *image, struct partition_id partition,
                         enum healing_trigger trigger);
-/* Returns the partition that a key of STORED_CANCELLED_MOVES names, or NULL. */
-const struct image_partition *row_find_partition(const struct image *image, const char *key);
-/* Deletes a bounded number of rows that are malformed or describe something that is gone. */
+/* Returns the goal of a row of STORED_CANCELLED_MOVES, which must be readable. */
+struct goal_id row_cancelled_goal(const struct stored_row *row);
+/* Deletes a bounded number of rows that describe something that is gone. */
 void rows_sweep(struct healing *healing);
 
 /* explain.c */

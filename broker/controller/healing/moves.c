@@ -12,6 +12,7 @@
  * - The controller fails. A move's row is in the batch that starts it, so the next one takes over.
  */
 #include "broker/controller/healing/healing_internal.h"
+#include "common/wire/messages/stored_values.h"
 
 enum {
     RUNNING_MAX = 2000,
@@ -53,15 +54,8 @@ void moves_load(struct healing *healing)
     ASSERT(list_empty(&healing->moves));
     FOR_EACH_ROW(stored, healing->controller->image, STORED_MOVES, "") {
         struct owned_move row;
-        struct goal_id goal;
-        struct row_key key = {""};
         if (owned_move_parse(stored, &row)) {
-            snprintf(key.text, sizeof key.text, "%s:%" PRId32, row.trigger, row.broker_id);
-        }
-        if (row_parse_goal_key(key.text, &goal)) {
-            add_move(healing, &row, goal);
-        } else {
-            stored_table_put(&healing->records, STORED_MOVES, stored->key, NULL);
+            add_move(healing, &row, (struct goal_id){row.trigger, row.broker_id});
         }
     }
 }
@@ -323,11 +317,13 @@ static void account_for_end(struct healing *healing, const struct move *move,
                      topic->name, move->row.partition, explain_goal(move->goal).text);
     if (*pin_room > 0) {
         --*pin_room;
-        stored_table_put(&healing->records, STORED_CANCELLED_MOVES,
-                         owned_move_key(&topic->id, move->row.partition).text,
-                         row_key_of_goal(move->goal).text);
+        stored_table_put(
+            &healing->records, healing->controller->image, STORED_CANCELLED_MOVES,
+            stored_key_of_partition(&topic->id, move->row.partition).text,
+            &(struct stored_cancelled_move){(int8_t)move->goal.trigger, move->goal.broker_id});
     } else {
-        stored_table_put(&healing->records, STORED_CLUSTER, PAUSED_KEY, "");
+        stored_table_put_number(&healing->records, healing->controller->image, STORED_CLUSTER,
+                                STORED_KEY_PAUSED, env_wall_ms(healing->controller->env));
         explain_decision(healing, "paused itself, because it cannot remember more cancelled moves");
     }
 }
@@ -351,7 +347,7 @@ static bool review_running(struct healing *healing, struct move *move,
     int64_t rate = goal_of(healing, move->goal)->row.bytes_per_second;
     if (reason == NULL && move->row.bytes_per_second != rate) {
         move->row.bytes_per_second = rate;
-        owned_move_put(&healing->records, &move->row);
+        owned_move_put(&healing->records, healing->controller->image, &move->row);
     }
     return false;
 }
@@ -384,8 +380,8 @@ void moves_review(struct healing *healing)
         goal->progress.running_count--;
         healing->plan.is_outdated |= goal->progress.running_count == 0 &&
                                      (goal->plan == NULL || list_empty(&goal->plan->moves));
-        stored_table_put(&healing->records, STORED_MOVES,
-                         owned_move_key(&move->row.topic_id, move->row.partition).text, NULL);
+        stored_table_delete(&healing->records, STORED_MOVES,
+                            stored_key_of_partition(&move->row.topic_id, move->row.partition).text);
         remove_move(move);
     }
 }
@@ -413,11 +409,11 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
         return VERDICT_DISCARD;
     }
     const struct broker_usage *usage = usage_of(healing, move->destination);
+    /* An unreadable row does not count: it must not prevent the partition's repair for ever. */
+    struct owned_move running;
     if (!can_take_part(healing, goal, move->destination) ||
         !can_take_part(healing, goal, partition->leader) || usage == NULL ||
-        stored_table_get(image, STORED_MOVES,
-                         owned_move_key(&move->partition.topic_id, move->partition.index).text) !=
-            NULL) {
+        owned_move_find(image, &move->partition.topic_id, move->partition.index, &running)) {
         return VERDICT_WAIT;
     }
     if (is_reassigning(partition) || !ids_equal(partition->replicas, move->original)) {
@@ -454,13 +450,14 @@ static bool start_move(struct healing *healing, struct goal *goal,
     }
     struct owned_move row = {.topic_id = topic->id,
                              .partition = partition->partition,
+                             .trigger = goal->id.trigger,
                              .broker_id = goal->id.broker_id,
                              .bytes_per_second = goal->row.bytes_per_second,
                              .started_ms = env_wall_ms(healing->controller->env),
                              .target_count = planned->target.count};
-    snprintf(row.trigger, sizeof row.trigger, "%s", healing_trigger_name((int)goal->id.trigger));
+
     memcpy(row.target, planned->target.ids, (size_t)row.target_count * sizeof *row.target);
-    owned_move_put(&healing->records, &row);
+    owned_move_put(&healing->records, healing->controller->image, &row);
     struct move *move = add_move(healing, &row, goal->id);
     move->size_bytes = planned->size_bytes;
     occupy_brokers(healing, move, partition->leader, planned->destination);

@@ -236,7 +236,7 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
         ids_without(&job->arena, origin->partition->replicas, (struct image_ids){0});
     struct image_ids sources = ids_without(&job->scratch, current, wanted);
     ASSERT(wanted.count == current.count);
-    if (wanted.count > OWNED_MOVE_REPLICAS_MAX) {
+    if (wanted.count > STORED_MOVE_REPLICAS_MAX) {
         blocked_add(&first->blocked[OBSTACLE_TOO_MANY_REPLICAS], origin->id);
         return;
     }

@@ -37,7 +37,7 @@ static const struct txn_deletions *list_deletions(struct transactions *service)
         *all = (struct txn_deletions){.row_count = row_count};
         ITEMS_RESERVE(&all->arena, *all, row_count);
         FOR_EACH_ROW(row, service->image, STORED_HELD_TOPICS, "") {
-            all->count += held_topic_parse(row, &all->arena, &all->items[all->count]);
+            all->count += stored_row_read(row, &all->arena, &all->items[all->count]);
         }
         ARRAY_SORT(all->items, all->count, held_topic_compare_age);
     }
@@ -66,8 +66,7 @@ static uint8_t *find_bitmap(const struct transaction *txn, const struct uuid *to
 bool held_markers_include(const struct transaction *txn, const struct uuid *topic_id,
                           int32_t partition)
 {
-    return txn->held != NULL &&
-           held_topic_undelete_epoch(txn->shard->service->image, topic_id) >= 0 &&
+    return txn->held != NULL && held_topic_was_undeleted(txn->shard->service->image, topic_id) &&
            find_bitmap(txn, topic_id, partition) != NULL;
 }
 

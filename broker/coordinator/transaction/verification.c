@@ -41,7 +41,7 @@ static bool needs_confirmation(const struct txn_verification *v, const struct re
                                const struct log_producer *producer)
 {
     bool begins = producer->txn_first_offset < 0 || producer->epoch != v->producer_epoch;
-    if (held_topic_undelete_epoch(v->service->image, replica_topic_id(replica)) >= 0) {
+    if (held_topic_was_undeleted(v->service->image, replica_topic_id(replica))) {
         return begins || producer->txn_first_offset < held_replicas_epoch_start(replica);
     }
     return v->enabled && begins;

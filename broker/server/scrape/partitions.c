@@ -4,6 +4,7 @@
 #include "broker/metrics/samples.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "broker/metadata/stored_tables.h"
 
 enum {
     HANGING_MS = 20 * 60 * 1000, /* As in the rule BarnabasHangingTransaction. */
@@ -188,6 +189,8 @@ bool scrape_partitions(struct scrape *scrape)
         FOR_EACH_BROKER(peer, broker->image) {
             scrape->totals[peer->fenced ? METRIC_FENCED_BROKERS : METRIC_ACTIVE_BROKERS]++;
         }
+        scrape->totals[METRIC_UNREADABLE_ROWS] =
+            (int64_t)stored_table_count_unreadable(broker->image);
         scrape->totals[METRIC_DELEGATION_TOKENS] =
             (int64_t)image_entry_count(broker->image, IMAGE_TOKEN);
         scrape_add_totals(scrape, METRIC_ACTIVE_BROKERS, METRIC_IMBALANCED_PARTITIONS);

@@ -52,7 +52,7 @@ static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
     if (find_outcome(r, producer_id, first_offset) != BACKUP_OUTCOME_ABORT &&
         r->status.aborted_count++ < RESTORE_LISTED_TRANSACTIONS) {
         r->status.aborted.items[r->status.aborted.count++] =
-            (struct describe_restores_response_transaction){producer_id, first_offset};
+            (struct stored_restore_progress_transaction){producer_id, first_offset};
     }
 }
 

@@ -124,19 +124,22 @@ static bool report_progress(struct partition_restore *r)
         stored->state == RESTORE_OFFSETS &&
         (r->topic.state == RESTORE_DONE || !wire_str_equal(error, stored->error_message));
     r->status.error_message = r->topic.error_message = error;
-    const char *row = restores_format_partition(r->status, arena);
+    const char *row = restores_format_partition(image, r->status, arena);
     restored_partition old =
         restores_get_partition(image, &target->topic_id, target->partition, arena);
-    if (!has_offsets && strcmp(row, restores_format_partition(old, arena)) == 0) {
+    if (!has_offsets && strcmp(row, restores_format_partition(image, old, arena)) == 0) {
         arena_free(arena);
         return true;
     }
     struct update_restore_request *request =
         controller_request_begin(&r->report, WIRE_UPDATE_RESTORE, NULL, r);
     *request = (struct update_restore_request){
-        target->topic_id,     target->partition,
-        target->leader_epoch, wire_str(has_offsets ? restores_format_topic(r->topic, arena) : ""),
-        wire_str(row),        .next_producer_id = r->next_producer_id};
+        target->topic_id,
+        target->partition,
+        target->leader_epoch,
+        wire_str(has_offsets ? restores_format_topic(image, r->topic, arena) : ""),
+        wire_str(row),
+        .next_producer_id = r->next_producer_id};
     r->report_after_ms = env_now_ms(r->tier->env) + RESTORE_REPORT_MS;
     controller_request_send(&r->report, r->tier->config.rpc, on_reported);
     return false;

@@ -297,7 +297,8 @@ static void on_source_read(void *task)
         struct update_restore_request *update =
             controller_request_begin(&r->call, WIRE_UPDATE_RESTORE, NULL, r);
         *update = r->update;
-        update->topic_row = wire_str(restores_format_topic(r->topic, &r->arena));
+        update->topic_row =
+            wire_str(restores_format_topic(r->tier->config.image, r->topic, &r->arena));
         update->validate_only = r->body.validate_only || !r->is_checked;
         controller_request_send(&r->call, r->tier->config.rpc, on_creation_response);
     }

@@ -85,6 +85,10 @@ data backup_cluster versions 0 flexible 0- key 20002
       entity_name string 0- null 0-
     key string 0-
     value float64 0-
+  rows []row 0- tag 10000 0-  # Of the stored tables that are backed up, in either format.
+    table string 0-
+    key string 0-
+    text string 0-
 
 data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-

@@ -1,6 +1,6 @@
 # A private API: the existing topics that were restored or are being restored. Any broker answers it from
 # its metadata, so a new restore can appear a moment late. It needs DESCRIBE on the cluster.
-# The enums are in common/wire/restore.h. The two structs are also the stored rows.
+# The enums are in common/wire/restore.h.
 request describe_restores_request versions 0 flexible 0- key 20007
   topic_id uuid 0-  # Zero selects all topics.
 response describe_restores_response versions 0 flexible 0- key 20007

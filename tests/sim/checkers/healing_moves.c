@@ -117,12 +117,12 @@ static bool is_in_maintenance(const struct image *image, int32_t id)
 {
     char key[12];
     snprintf(key, sizeof key, "%d", id);
-    return stored_table_get(image, STORED_MAINTENANCE, key) != NULL;
+    return stored_table_has(image, STORED_MAINTENANCE, key);
 }
 
 static bool is_paused(const struct image *image)
 {
-    return stored_table_get(image, STORED_CLUSTER, "self.healing.paused") != NULL;
+    return stored_table_has(image, STORED_CLUSTER, "self.healing.paused");
 }
 
 static bool count_topic(void *ctx, const struct image_topic *topic)
@@ -181,7 +181,8 @@ static void forbid(const struct healing_moves *self, const struct change *change
             "self-healing: a move %s: %s-%d from %s (ISR %s) to %s (ISR %s), goal %s %d", what,
             change->topic->name, change->after->partition, ids_text(change->before->replicas).text,
             ids_text(change->before->isr).text, ids_text(change->after->replicas).text,
-            ids_text(change->after->isr).text, change->move.trigger, change->move.broker_id);
+            ids_text(change->after->isr).text, healing_trigger_name((int)change->move.trigger),
+            change->move.broker_id);
     }
 }
 
@@ -192,11 +193,7 @@ static bool find_move(const struct image *image, struct change *change)
         !owned_move_find(image, &change->topic->id, change->after->partition, &change->move)) {
         return false;
     }
-    for (int trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
-        if (strcmp(change->move.trigger, healing_trigger_name(trigger)) == 0) {
-            change->trigger = (enum healing_trigger)trigger;
-        }
-    }
+    change->trigger = change->move.trigger;
     return true;
 }
 
@@ -327,9 +324,9 @@ static void check_start(struct healing_moves *self, const struct change *change,
     struct simulation *run = self->run;
     const struct image_partition *before = change->before;
     struct partition_history *history = change->history;
-    sim_note(run->sim, "healing checker: %s moves %s-%d from %s to %s", change->move.trigger,
-             change->topic->name, before->partition, ids_text(before->replicas).text,
-             ids_text(target_of(change)).text);
+    sim_note(run->sim, "healing checker: %s moves %s-%d from %s to %s",
+             healing_trigger_name((int)change->move.trigger), change->topic->name,
+             before->partition, ids_text(before->replicas).text, ids_text(target_of(change)).text);
     run->stats->healing[HEALING_STAT_REBUILD_MOVES + (int)change->trigger]++;
     forbid(self, change, before->leader < 0, "started without a leader");
     forbid(self, change, !was_owned && before->adding.count + before->removing.count > 0,

@@ -5,6 +5,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/mem.h"
+#include "broker/metadata/stored_tables.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/support/metadata_inspect.h"
@@ -52,6 +53,11 @@ void image_history_add(struct image_history *history, struct run_status *status,
     isr_check_metadata(history->now, status);
     struct checkpoint *point = MEM_PUSH(history->points, history->count, history->capacity);
     *point = (struct checkpoint){image_offset(history->now) + 1, image_clone(history->now)};
+    if (stored_table_count_unreadable(history->now) > 0) {
+        report_violation(
+            status, "metadata: the batch that ends at offset %" PRId64 " stores an unreadable row",
+            image_offset(history->now));
+    }
 }
 
 const struct image *image_history_latest(const struct image_history *history)

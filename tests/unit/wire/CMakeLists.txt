@@ -9,6 +9,7 @@ foreach(file ${tests})
   get_filename_component(name ${file} NAME_WE)
   unit_test(${name} SOURCES ${file} USES wire_random_message wire_hex)
 endforeach()
+target_compile_definitions(test_stored_rows PRIVATE STORED_TABLES_DOCUMENT="${PROJECT_SOURCE_DIR}/broker/docs/stored-tables.md")
 
 add_test(NAME test_wire_schema COMMAND ${Python3_EXECUTABLE} -B -m tests.unit.wire.test_schema
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

@@ -1,0 +1,77 @@
+# The values of the stored tables. common/wire/stored_rows.h says which table has which, and
+# broker/docs/stored-tables.md how to change one. Times are Unix times.
+
+data stored_number versions 0 flexible 0- key 20006
+  number int64 0-
+
+data stored_text versions 0 flexible 0- key 20007
+  text string 0-
+
+data stored_fact versions 0 flexible 0- key 20008
+  number int64 0-
+  id uuid 0-
+
+data stored_move versions 0 flexible 0- key 20009
+  trigger int8 0-  # enum healing_trigger
+  broker_id int32 0-  # The broker that the trigger concerns, or -1.
+  bytes_per_second int64 0-  # 0 selects self.healing.max.bytes.per.second.
+  started_ms int64 0-
+  target []int32 0-
+
+data stored_goal versions 0 flexible 0- key 20010
+  status int8 0-  # enum goal_status
+  cause int8 0-  # enum cause
+  since_ms int64 0-
+  updated_ms int64 0-  # The last request or the completion, or 0.
+  bytes_per_second int64 0-  # 0 selects the setting.
+  absent_ms int64 0-  # The broker's absence, at the last request or checkpoint.
+  moves_done int64 0-
+  bytes_done int64 0-
+
+# The goal for which the move was started.
+data stored_cancelled_move versions 0 flexible 0- key 20011
+  trigger int8 0-
+  broker_id int32 0-
+
+data stored_block versions 0 flexible 0- key 20012
+  blocked_ms int64 0-
+  blocked_by string 0-
+
+# A piece of an encoded held_topic_state.
+data stored_part versions 0 flexible 0- key 20013
+  data bytes 0-
+
+# describe_restores.msg explains the fields of the last two.
+data stored_restore versions 0 flexible 0- key 20014
+  state int8 0-
+  name string 0-
+  topic_id uuid 0-
+  key_prefix string 0-
+  cluster_id string 0-
+  source_name string 0-
+  source_topic_id uuid 0-
+  started_ms int64 0-
+  on_gap int8 0-
+  skip_groups bool 0-
+  is_taking_over bool 0-
+  partition_count int32 0-
+  first_leader_epoch int32 0-
+  offset_count int32 0-
+  clamped_offset_count int32 0-
+  kept_offset_count int32 0-
+  error_message string 0-
+
+data stored_restore_progress versions 0 flexible 0- key 20015
+  partition int32 0-
+  is_done bool 0-
+  start_offset int64 0-
+  end_offset int64 0-
+  total_bytes int64 0-
+  restored_bytes int64 0-
+  borrowed_segment_count int32 0-
+  aborted_count int32 0-
+  aborted []transaction 0-
+    producer_id int64 0-
+    first_offset int64 0-
+  omission string 0-
+  error_message string 0-

@@ -1,0 +1,276 @@
+#include "common/wire/messages/held_topic.h"
+#include "common/wire/messages/stored_values.h"
+#include "common/wire/restore.h"
+#include "common/wire/self_healing.h"
+#include "common/wire/stored_rows.h"
+#include "common/wire/codec_table.h"
+#include "common/wire/stored_rows_0_10.h"
+#include "common/wire/stored_text.h"
+
+#define VERSION_PREFIX "@v"
+
+/* Sums and differences of two such numbers do not overflow. */
+static bool is_amount(int64_t number)
+{
+    return number >= 0 && number <= INT64_MAX / 2;
+}
+
+static bool is_goal(int64_t trigger, int64_t broker_id)
+{
+    return trigger >= 0 && trigger < HEALING_TRIGGER_COUNT &&
+           (healing_trigger_has_broker((int)trigger) ? broker_id >= 0 : broker_id == -1);
+}
+
+static bool is_valid_fact(const void *value)
+{
+    return is_amount(((const struct stored_fact *)value)->number);
+}
+
+static bool is_valid_amount(const void *value)
+{
+    return is_amount(((const struct stored_number *)value)->number);
+}
+
+static bool is_valid_count(const void *value)
+{
+    return (uint64_t)((const struct stored_number *)value)->number <= INT32_MAX;
+}
+
+static bool is_valid_move(const void *value)
+{
+    const struct stored_move *move = value;
+    return is_goal(move->trigger, move->broker_id) && move->bytes_per_second >= 0 &&
+           is_amount(move->started_ms) && move->target.count > 0 &&
+           move->target.count <= STORED_MOVE_REPLICAS_MAX &&
+           ARRAY_ALL(id, move->target.items, move->target.count, *id >= 0);
+}
+
+static bool is_valid_goal(const void *value)
+{
+    const struct stored_goal *goal = value;
+    return (uint8_t)goal->status <= GOAL_DONE && (uint8_t)goal->cause <= CAUSE_PLACEMENT &&
+           is_amount(goal->since_ms) && is_amount(goal->updated_ms) &&
+           goal->bytes_per_second >= 0 && is_amount(goal->absent_ms) &&
+           is_amount(goal->moves_done) && is_amount(goal->bytes_done);
+}
+
+static bool is_valid_cancelled(const void *value)
+{
+    const struct stored_cancelled_move *move = value;
+    return is_goal(move->trigger, move->broker_id);
+}
+
+static bool is_valid_held(const void *value)
+{
+    const struct held_topic *topic = value;
+    return (uint32_t)topic->part_count <= STORED_PARTS_MAX && is_amount(topic->deleted_ms) &&
+           topic->retention_ms >= 0;
+}
+
+static bool is_valid_restore(const void *value)
+{
+    const struct stored_restore *restore = value;
+    return (uint8_t)restore->state <= RESTORE_DONE && restore->partition_count > 0 &&
+           (uint8_t)restore->on_gap <= RESTORE_GAP_KEEP_AFTER;
+}
+
+/* The resources are part of the metadata log's format. Kafka requires that they fit an int32. */
+const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
+    [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact, is_valid_fact},
+    [STORED_MOVES] = {"moves", "-1001", 4096, STORED_BY_PARTITION, &wire_stored_move,
+                      is_valid_move},
+    [STORED_DRAINS] = {"drains", "-1002", 4096, STORED_BY_BROKER, &wire_stored_goal, is_valid_goal},
+    [STORED_INTENTS] = {"intents", "-1003", 4096, STORED_BY_GOAL, &wire_stored_goal, is_valid_goal},
+    [STORED_MAINTENANCE] = {"maintenance", "-1004", 4096, STORED_BY_BROKER, &wire_stored_number,
+                            is_valid_amount},
+    [STORED_CANCELLED_MOVES] = {"cancelled-moves", "-1006", 16384, STORED_BY_PARTITION,
+                                &wire_stored_cancelled_move, is_valid_cancelled},
+    [STORED_POLICIES] = {"policies", "-1030", 8192, STORED_BY_RULE, &wire_stored_text,
+                         .is_backed_up = true, .is_exported = true},
+    [STORED_BLOCKED_PRINCIPALS] = {"blocked-principals", "-1040", 4096, STORED_BY_NAME,
+                                   &wire_stored_block, .is_backed_up = true},
+    [STORED_NODE_PRINCIPALS] = {"node-principals", "-1041", 16384, STORED_BY_NODE_SLOT,
+                                &wire_stored_text},
+    [STORED_HELD_TOPICS] = {"held-topics", "-1020", 8192, STORED_BY_TOPIC, &wire_held_topic,
+                            is_valid_held},
+    [STORED_HELD_PARTS] = {"held-parts", "-1021", 32768, STORED_BY_PART, &wire_stored_part},
+    [STORED_UNDELETED] = {"undeleted-topics", "-1022", 65536, STORED_BY_TOPIC, &wire_stored_number,
+                          is_valid_count},
+    [STORED_UNCLEAN_RESTARTS] = {"unclean-restarts", "-1023", 4096, STORED_BY_BROKER,
+                                 &wire_stored_number, is_valid_amount},
+    [STORED_RESTORES] = {"restores", "-1010", 16384, STORED_BY_TOPIC, &wire_stored_restore,
+                         is_valid_restore},
+    [STORED_RESTORED_PARTITIONS] = {"restored-partitions", "-1011", 200000, STORED_BY_PARTITION,
+                                    &wire_stored_restore_progress},
+    [STORED_GROUP_CONFIG_RESERVE] = {"group-config-reserve", "-1050", 4096, STORED_BY_NAME,
+                                     &wire_stored_number, is_valid_count},
+};
+
+static struct stored_key join_key(const char *start, const char *separator, int32_t number)
+{
+    struct stored_key key;
+    snprintf(key.text, sizeof key.text, "%s%s%" PRId32, start, separator, number);
+    return key;
+}
+
+struct stored_key stored_key_of_broker(int32_t broker_id)
+{
+    return join_key("", "", broker_id);
+}
+
+struct stored_key stored_key_of_partition(const struct uuid *topic_id, int32_t partition)
+{
+    return join_key(UUID_TEXT(topic_id), ":", partition);
+}
+
+struct stored_key stored_key_of_part(const struct uuid *topic_id, int32_t index)
+{
+    return join_key(UUID_TEXT(topic_id), "/", index);
+}
+
+struct stored_key stored_key_of_goal(int trigger, int32_t broker_id)
+{
+    return join_key(healing_trigger_name(trigger), ":", broker_id);
+}
+
+struct stored_key stored_key_of_node_slot(int32_t node_id, int32_t index)
+{
+    return join_key(stored_key_of_broker(node_id).text, " ", index);
+}
+
+static bool get_topic_id(const char **at, struct uuid *id)
+{
+    char text[UUID_TEXT_BYTES];
+    snprintf(text, sizeof text, "%.*s", (int)sizeof text - 1, *at);
+    *at += strlen(text);
+    return uuid_parse(text, id) && strcmp(text, UUID_TEXT(id)) == 0;
+}
+
+/* Accepts only what the stored_key_of functions produce, so that no two keys name the same thing.
+ */
+static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_key_parts *parts)
+{
+    const char *at = key;
+    int64_t node_id = 0;
+    int64_t index = 0;
+    char separator = kind == STORED_BY_PART ? '/' : ':';
+    bool is_valid = false;
+    switch (kind) {
+    case STORED_BY_NAME:
+        return true;
+    case STORED_BY_RULE:
+        return strchr(key, ' ') != NULL;
+    case STORED_BY_TOPIC:
+        is_valid = get_topic_id(&at, &parts->topic_id);
+        break;
+    case STORED_BY_BROKER:
+        is_valid = stored_get_number(&at, 0, INT32_MAX, &node_id);
+        break;
+    case STORED_BY_PARTITION:
+    case STORED_BY_PART:
+        is_valid = get_topic_id(&at, &parts->topic_id) && *at++ == separator &&
+                   stored_get_number(&at, 0, INT32_MAX, &index);
+        break;
+    case STORED_BY_GOAL:
+        is_valid = stored_get_trigger(&at, &index) && *at++ == ':' &&
+                   stored_get_number(&at, -1, INT32_MAX, &node_id) && is_goal(index, node_id);
+        break;
+    case STORED_BY_NODE_SLOT:
+        is_valid = stored_get_number(&at, 0, INT32_MAX, &node_id) && *at++ == ' ' &&
+                   stored_get_number(&at, 0, INT32_MAX, &index);
+        break;
+    }
+    parts->node_id = (int32_t)node_id;
+    parts->index = (int32_t)index;
+    return is_valid && *at == '\0';
+}
+
+enum stored_format stored_format_of(const char *text)
+{
+    return starts_with(text, VERSION_PREFIX) ? STORED_FORMAT_VERSIONED : STORED_FORMAT_0_10;
+}
+
+static enum stored_status decode_value(const struct stored_row *row, struct arena *arena,
+                                       void *value)
+{
+    const struct stored_table_def *def = &stored_table_defs[row->table];
+    bool is_decoded = false;
+    if (stored_format_of(row->text) == STORED_FORMAT_0_10) {
+        is_decoded = stored_0_10_decode(row->table, def->schema, row->key, row->text, arena, value);
+    } else {
+        const char *at = row->text + strlen(VERSION_PREFIX);
+        int64_t version = 0;
+        if (!stored_get_number(&at, def->schema->min, INT16_MAX, &version) || *at++ != ':') {
+            return STORED_MALFORMED_VALUE;
+        }
+        if (version > def->schema->max) {
+            return STORED_LATER_VERSION;
+        }
+        is_decoded =
+            stored_get_message(at, STORED_HEX, def->schema, (int16_t)version, arena, value);
+    }
+    return is_decoded && (def->is_valid == NULL || def->is_valid(value)) ? STORED_READABLE
+                                                                         : STORED_MALFORMED_VALUE;
+}
+
+struct stored_row stored_row_parse(enum stored_table table, const char *key, const char *text)
+{
+    const struct stored_table_def *def = &stored_table_defs[table];
+    struct stored_row row = {key, text, table, STORED_MALFORMED_KEY, .number = -1};
+    if (!parse_key(def->key_kind, key, &row.parts)) {
+        return row;
+    }
+    LOCAL_ARENA(arena);
+    void *value = arena_alloc(&arena, wire_message_size(def->schema));
+    row.status = decode_value(&row, &arena, value);
+    const struct wire_field *first = def->schema->body.fields;
+    if (row.status == STORED_READABLE && wire_field_is_integer(first)) {
+        row.number = wire_field_integer(first, (const uint8_t *)value + first->offset);
+    }
+    return row;
+}
+
+bool stored_row_read(const struct stored_row *row, struct arena *arena, void *value)
+{
+    if (row == NULL || row->status != STORED_READABLE) {
+        return false;
+    }
+    enum stored_status status = decode_value(row, arena, value);
+    ASSERT(status == STORED_READABLE);
+    return true;
+}
+
+const char *stored_row_encode(enum stored_table table, const char *key, const void *value,
+                              enum stored_format format, struct arena *arena)
+{
+    const struct wire_message *schema = stored_table_defs[table].schema;
+    LOCAL_BYTES(text);
+    bool is_old =
+        format == STORED_FORMAT_0_10 && stored_0_10_encode(table, schema, key, value, &text);
+    bytes_append(&text, "", 1);
+    /* A bare text that begins like a versioned row would be read as one. */
+    if (!is_old || stored_format_of((const char *)text.data) != STORED_FORMAT_0_10) {
+        text.size = 0;
+        bytes_printf(&text, VERSION_PREFIX "%d:", schema->max);
+        stored_put_message(&text, STORED_HEX, schema, schema->max, value);
+        bytes_append(&text, "", 1);
+    }
+    return arena_dup(arena, text.data, text.size);
+}
+
+const char *stored_resource_of(enum stored_table table, const char *text)
+{
+    bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
+    return stored_table_defs[is_old ? stored_0_10_host_of(table) : table].resource;
+}
+
+enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text)
+{
+    int at =
+        FIND_INDEX(i, STORED_TABLE_COUNT, wire_str_is(resource, stored_table_defs[i].resource));
+    if (at < 0) {
+        return STORED_TABLE_COUNT;
+    }
+    bool is_old = text != NULL && stored_format_of(text) == STORED_FORMAT_0_10;
+    return is_old ? stored_0_10_table_of((enum stored_table)at, key) : (enum stored_table)at;
+}

@@ -1,0 +1,113 @@
+/* The stored tables, and the codec of their rows. broker/docs/stored-tables.md gives the formats,
+ * and broker/metadata/stored_tables.h keeps the rows in the metadata log. Any thread. */
+#pragma once
+
+#include "common/wire/wire.h"
+
+enum stored_table {
+    STORED_CLUSTER,
+    STORED_MOVES,
+    STORED_DRAINS,
+    STORED_INTENTS,
+    STORED_MAINTENANCE,
+    STORED_CANCELLED_MOVES,
+    STORED_POLICIES,
+    STORED_BLOCKED_PRINCIPALS,
+    STORED_NODE_PRINCIPALS,
+    STORED_HELD_TOPICS,
+    STORED_HELD_PARTS,
+    STORED_UNDELETED,
+    STORED_UNCLEAN_RESTARTS,
+    STORED_RESTORES,
+    STORED_RESTORED_PARTITIONS,
+    STORED_GROUP_CONFIG_RESERVE,
+    STORED_TABLE_COUNT
+};
+
+/* The keys of STORED_CLUSTER. The row of the first one exists if release 0.10.0 or a later one
+ * created the cluster. Its id is random, and tells apart clusters with the same cluster id. */
+#define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
+/* The metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
+#define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
+/* Brokers hand out no producer id below this number. */
+#define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"
+/* The time since which self-healing has been paused. */
+#define STORED_KEY_PAUSED "self.healing.paused"
+/* The time since which rows have been written in STORED_FORMAT_VERSIONED. */
+#define STORED_KEY_VERSIONED "rows.versioned"
+
+enum stored_key_kind {
+    STORED_BY_NAME,      /* any text */
+    STORED_BY_BROKER,    /* "4" */
+    STORED_BY_TOPIC,     /* "TOPIC_ID" */
+    STORED_BY_PARTITION, /* "TOPIC_ID:3" */
+    STORED_BY_PART,      /* "TOPIC_ID/3" */
+    STORED_BY_GOAL,      /* "fill:4", or "rack:-1" for a goal of the whole cluster */
+    STORED_BY_NODE_SLOT, /* "4 0": a node id and an index */
+    STORED_BY_RULE       /* "PREFIX NAME" */
+};
+
+struct stored_table_def {
+    const char *name;     /* in messages, backups and exports */
+    const char *resource; /* the negative broker id of its ConfigRecords */
+    size_t rows_max;
+    enum stored_key_kind key_kind;
+    const struct wire_message *schema;
+    bool (*is_valid)(const void *value); /* checks the ranges of the fields; may be NULL */
+    bool is_backed_up; /* The cluster's description in the object store has its rows. */
+    bool is_exported;  /* `cluster export` writes a section with the table's name. */
+};
+extern const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT];
+
+enum { STORED_MOVE_REPLICAS_MAX = 32, STORED_PARTS_MAX = 2048 };
+
+struct stored_key {
+    char text[UUID_TEXT_BYTES + 12];
+};
+struct stored_key stored_key_of_broker(int32_t broker_id);
+struct stored_key stored_key_of_partition(const struct uuid *topic_id, int32_t partition);
+struct stored_key stored_key_of_part(const struct uuid *topic_id, int32_t index);
+struct stored_key stored_key_of_goal(int trigger, int32_t broker_id);
+struct stored_key stored_key_of_node_slot(int32_t node_id, int32_t index);
+
+/* The parts of a key. Those that its kind lacks are zero. */
+struct stored_key_parts {
+    struct uuid topic_id;
+    int32_t node_id;
+    int32_t index; /* a partition, a part, a slot or an enum healing_trigger */
+};
+
+enum stored_status {
+    STORED_READABLE,
+    STORED_LATER_VERSION, /* A later release wrote the value. */
+    STORED_MALFORMED_VALUE,
+    STORED_MALFORMED_KEY
+};
+
+enum stored_format { STORED_FORMAT_0_10, STORED_FORMAT_VERSIONED };
+
+struct stored_row {
+    const char *key;
+    const char *text; /* the encoded value */
+    enum stored_table table;
+    enum stored_status status;
+    struct stored_key_parts parts; /* valid unless the status is STORED_MALFORMED_KEY */
+    /* The first field of a readable value, if it is an integer, and otherwise -1. */
+    int64_t number;
+};
+
+/* Checks a key and an encoded value, which may be any text. The result borrows both. */
+struct stored_row stored_row_parse(enum stored_table table, const char *key, const char *text);
+/* Decodes a row into `value`, a struct of the table's schema, which then points only into `arena`.
+ * Returns false, and leaves `value` as it is, if `row` is NULL or not readable. */
+bool stored_row_read(const struct stored_row *row, struct arena *arena, void *value);
+enum stored_format stored_format_of(const char *text);
+/* Returns the text of `value`, a struct of the table's schema, in `arena`. If a string is too long
+ * for the schema, the text is malformed. */
+const char *stored_row_encode(enum stored_table table, const char *key, const void *value,
+                              enum stored_format format, struct arena *arena);
+
+/* These return the resource name of a row's ConfigRecord, and the table of a ConfigRecord or
+ * STORED_TABLE_COUNT. `text` is NULL for a deletion. */
+const char *stored_resource_of(enum stored_table table, const char *text);
+enum stored_table stored_table_of(struct wire_str resource, const char *key, const char *text);

@@ -1,0 +1,19 @@
+/* Numbers and bytes as the text of a stored row. Private to this module. `digits` has 16
+ * characters, such as STORED_HEX. */
+#pragma once
+
+#include "common/wire/wire.h"
+
+#define STORED_HEX "0123456789abcdef"
+void stored_put_digits(struct bytes *out, const char *digits, const uint8_t *data, size_t size);
+/* Returns a size of -1 unless all of `text` consists of pairs of digits. */
+struct wire_bytes stored_get_digits(const char *text, const char *digits, struct arena *arena);
+void stored_put_message(struct bytes *out, const char *digits, const struct wire_message *schema,
+                        int16_t version, const void *message);
+/* Returns false unless `text` is exactly one message. */
+bool stored_get_message(const char *text, const char *digits, const struct wire_message *schema,
+                        int16_t version, struct arena *arena, void *message);
+/* Reads a decimal number as printf writes it, and advances *at. Returns false if there is none. */
+bool stored_get_number(const char **at, int64_t min, int64_t max, int64_t *number);
+/* Reads the name of an enum healing_trigger in the same way. */
+bool stored_get_trigger(const char **at, int64_t *trigger);

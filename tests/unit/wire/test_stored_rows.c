@@ -1,0 +1,258 @@
+/* The codec of the stored tables. Clusters hold rows like these samples, so never change one. The
+ * old texts are in the formats of release 0.10.0 (commit 2d7334c5), whose encoders produced those
+ * of moves, held topics and restores. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "common/wire/json.h"
+#include "common/wire/stored_rows.h"
+
+#define ID   "AAAAAAAAAAAAAAAAAAAABw"
+#define MOVE "trigger=drain broker=4 rate=5 started=6 target="
+
+static const struct sample {
+    enum stored_table table;
+    const char *old_resource;
+    const char *key;
+    const char *old_text;
+    const char *version_0;
+    const char *json; /* with ' for ", and with the size of a field of bytes */
+} samples[] = {
+    {STORED_CLUSTER, "-1000", "created.with.self.healing", ID,
+     "@v0:00000000000000000000000000000000000000000000000700",
+     "{'number':0,'id':'AAAAAAAAAAAAAAAAAAAABw'}"},
+    {STORED_CLUSTER, "-1000", "min.producer.id", "9000",
+     "@v0:00000000000023280000000000000000000000000000000000",
+     "{'number':9000,'id':'AAAAAAAAAAAAAAAAAAAAAA'}"},
+    {STORED_MOVES, "-1001", ID ":3",
+     "trigger=drain broker=4 rate=5000 started=1767225600000 target=1,2,5",
+     "@v0:010000000400000000000013880000019b76daa8000400000001000000020000000500",
+     "{'trigger':1,'brokerId':4,'bytesPerSecond':5000,'startedMs':1767225600"
+     "000,'target':[1,2,5]}"},
+    {STORED_DRAINS, "-1002", "4",
+     "status=1 cause=2 since=3 updated=4 rate=5 absent=6 moves=7 bytes=8",
+     "@v0:010200000000000000030000000000000004000000000000000500000000000000060000000000000007"
+     "000000000000000800",
+     "{'status':1,'cause':2,'sinceMs':3,'updatedMs':4,'bytesPerSecond':5,'ab"
+     "sentMs':6,'movesDone':7,'bytesDone':8}"},
+    {STORED_INTENTS, "-1003", "rebalance:-1",
+     "status=1 cause=2 since=3 updated=4 rate=5 absent=6 moves=7 bytes=8",
+     "@v0:010200000000000000030000000000000004000000000000000500000000000000060000000000000007"
+     "000000000000000800",
+     "{'status':1,'cause':2,'sinceMs':3,'updatedMs':4,'bytesPerSecond':5,'ab"
+     "sentMs':6,'movesDone':7,'bytesDone':8}"},
+    {STORED_MAINTENANCE, "-1004", "4", "1767225600000", "@v0:0000019b76daa80000",
+     "{'number':1767225600000}"},
+    {STORED_CANCELLED_MOVES, "-1006", ID ":3", "fill:4", "@v0:040000000400",
+     "{'trigger':4,'brokerId':4}"},
+    {STORED_POLICIES, "-1030", "team-a. partitions", "1..24", "@v0:06312e2e323400",
+     "{'text':'1..24'}"},
+    {STORED_BLOCKED_PRINCIPALS, "-1040", "User:eve", "1767225600000 User:CN=a b",
+     "@v0:0000019b76daa8000c557365723a434e3d61206200",
+     "{'blockedMs':1767225600000,'blockedBy':'User:CN=a b'}"},
+    {STORED_NODE_PRINCIPALS, "-1041", "4 2", "User:broker", "@v0:0c557365723a62726f6b657200",
+     "{'text':'User:broker'}"},
+    {STORED_HELD_TOPICS, "-1020", ID,
+     "076f726465727300000000000000000000000000000007000000010000000009557365723a616e6e0000019b"
+     "76daa800000000000000032c0000000005265c00010000000100",
+     "@v0:076f726465727300000000000000000000000000000007000000010000000009557365723a616e6e0000"
+     "019b76daa800000000000000032c0000000005265c00010000000100",
+     "{'name':'orders','topicId':'AAAAAAAAAAAAAAAAAAAABw','partitionCount':1"
+     ",'lostPartitionCount':0,'deletedBy':'User:ann','deletedMs':17672256000"
+     "00,'deletedOffset':812,'retentionMs':86400000,'hasRemoteData':true,'pa"
+     "rtCount':1}"},
+    {STORED_HELD_PARTS, "-1021", ID "/0",
+     "00000006020d726574656e74696f6e2e6d730235000200000004000000020300000001000000020200000001"
+     "01010000",
+     "@v0:3100000006020d726574656e74696f6e2e6d730235000200000004000000020300000001000000020200"
+     "0000010101000000",
+     "{'data':48}"},
+    {STORED_UNDELETED, "-1022", ID, "6", "@v0:000000000000000600", "{'number':6}"},
+    {STORED_UNCLEAN_RESTARTS, "-1022", "4", "812", "@v0:000000000000032c00", "{'number':812}"},
+    {STORED_RESTORES, "-1010", ID,
+     "1aaaaaaaaaaaaacahgphcgegfhchdaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaahadhacpacgdaegpgmgeaaaaaaaaa"
+     "aaaaaaaaaaaaaaaaaaaaaaiaaaaabjlhgnkkiaaabacababaaaaaaadaaaaaaajaaaaaaakaaaaaaalaaaaaaama"
+     "cgfabaaaa",
+     "@v0:01076f72646572730000000000000000000000000000000703702f0263046f6c64000000000000000000"
+     "000000000000080000019b76daa80002010100000003000000090000000a0000000b0000000c026500",
+     "{'state':1,'name':'orders','topicId':'AAAAAAAAAAAAAAAAAAAABw','keyPref"
+     "ix':'p/','clusterId':'c','sourceName':'old','sourceTopicId':'AAAAAAAAA"
+     "AAAAAAAAAAACA','startedMs':1767225600000,'onGap':2,'skipGroups':true,'"
+     "isTakingOver':true,'partitionCount':3,'firstLeaderEpoch':9,'offsetCoun"
+     "t':10,'clampedOffsetCount':11,'keptOffsetCount':12,'errorMessage':'e'}"},
+    {STORED_RESTORED_PARTITIONS, "-1011", ID ":3",
+     "0aaaaaaaaaaaaacabaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabababaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+     "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabacaaaaaaadabaaaaaaaaaaa"
+     "aaaafaaaaaaaaaaaaadieaaaaaaaaaaaaapkaaaaaaaaaaaaaalliaaaaaaacaaaaaaabacaaaaaaaaaaaaaaega"
+     "aaaaaaaaaaaaaehaaacgpacgfaaaaaa",
+     "@v0:0000000301000000000000000500000000000003840000000000000fa00000000000000bb80000000200"
+     "000001020000000000000046000000000000004700026f026500",
+     "{'partition':3,'isDone':true,'startOffset':5,'endOffset':900,'totalByt"
+     "es':4000,'restoredBytes':3000,'borrowedSegmentCount':2,'abortedCount':"
+     "1,'aborted':[{'producerId':70,'firstOffset':71}],'omission':'o','error"
+     "Message':'e'}"},
+    {STORED_GROUP_CONFIG_RESERVE, "-1050", "User:ann", "300", "@v0:000000000000012c00",
+     "{'number':300}"},
+};
+
+struct raw_row {
+    const char *key;
+    const char *text;
+    enum stored_table table;
+};
+
+static void append_size(const char *name UNUSED, struct wire_bytes value, struct bytes *out)
+{
+    bytes_printf(out, "%d", (int)value.size);
+}
+
+static void check_sample(const struct sample *sample, const char *text)
+{
+    LOCAL_ARENA(arena);
+    LOCAL_BYTES(json);
+    const struct wire_message *schema = stored_table_defs[sample->table].schema;
+    void *value = arena_alloc(&arena, wire_message_size(schema));
+    struct stored_row row = stored_row_parse(sample->table, sample->key, text);
+    assert_true(stored_row_read(&row, &arena, value));
+    wire_json_append(schema, 0, value, append_size, &json);
+    bytes_append(&json, "", 1);
+    FOR_EACH_MUTABLE(c, json.data, json.size) {
+        *c = *c == '"' ? '\'' : *c;
+    }
+    assert_string_equal(json.data, sample->json);
+    assert_string_equal(stored_row_encode(row.table, row.key, value, STORED_FORMAT_0_10, &arena),
+                        sample->old_text);
+    assert_string_equal(
+        stored_row_encode(row.table, row.key, value, STORED_FORMAT_VERSIONED, &arena),
+        sample->version_0);
+    assert_int_equal(stored_table_of(wire_str(stored_resource_of(row.table, text)), row.key, text),
+                     row.table);
+}
+
+static void test_samples_are_read_and_written_in_both_formats(void **state UNUSED)
+{
+    FOR_EACH(sample, samples, ARRAY_LENGTH(samples)) {
+        check_sample(sample, sample->old_text);
+        check_sample(sample, sample->version_0);
+        assert_string_equal(stored_resource_of(sample->table, sample->old_text),
+                            sample->old_resource);
+    }
+}
+
+static void test_every_table_has_a_sample_and_its_own_resource(void **state UNUSED)
+{
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        assert_true(ARRAY_ANY(sample, samples, ARRAY_LENGTH(samples), sample->table == table));
+        assert_int_equal(stored_table_of(wire_str(stored_table_defs[table].resource), "4", NULL),
+                         table);
+    }
+}
+
+static void test_cut_extended_and_later_values_are_unreadable(void **state UNUSED)
+{
+    LOCAL_ARENA(arena);
+    FOR_EACH(sample, samples, ARRAY_LENGTH(samples)) {
+        const char *text = sample->version_0;
+        for (int size = 2; size < (int)strlen(text); size++) {
+            assert_int_equal(stored_row_parse(sample->table, sample->key,
+                                              arena_printf(&arena, "%.*s", size, text))
+                                 .status,
+                             STORED_MALFORMED_VALUE);
+        }
+        assert_int_equal(
+            stored_row_parse(sample->table, sample->key, arena_printf(&arena, "%s00", text)).status,
+            STORED_MALFORMED_VALUE);
+        assert_int_equal(
+            stored_row_parse(sample->table, sample->key, arena_printf(&arena, "@v9%s", text + 3))
+                .status,
+            STORED_LATER_VERSION);
+    }
+}
+
+static void test_a_bad_field_makes_the_row_unreadable(void **state UNUSED)
+{
+    static const struct raw_row rows[] = {
+        {"4", "", STORED_DRAINS},
+        {"4", "status=3", STORED_DRAINS},
+        {"4", "status=4 cause=0 since=0 updated=0 rate=0 absent=0 moves=0 bytes=0", STORED_DRAINS},
+        {"4", "status=256 cause=0 since=0 updated=0 rate=0 absent=0 moves=0 bytes=0",
+         STORED_DRAINS},
+        {"4", "status=1 cause=0 since=0 updated=0 rate=-1 absent=0 moves=0 bytes=0", STORED_DRAINS},
+        {"4", "status=1 cause=0 since=x updated=0 rate=0 absent=0 moves=0 bytes=0", STORED_DRAINS},
+        {"4", "12x", STORED_MAINTENANCE},
+        {"4", "9223372036854775808", STORED_UNCLEAN_RESTARTS},
+        {"4", "@v0:ffffffffffffffff00", STORED_UNCLEAN_RESTARTS},
+        {"User:a", "2147483648", STORED_GROUP_CONFIG_RESERVE},
+        {STORED_KEY_MIN_PRODUCER_ID, "", STORED_CLUSTER},
+        {ID ":3", MOVE, STORED_MOVES},
+        {ID ":3", MOVE "1,", STORED_MOVES},
+        {ID ":3", MOVE "-1", STORED_MOVES},
+        {ID ":3", MOVE "1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2,3,4,5,6,7,8,9,0,1,2,3",
+         STORED_MOVES},
+        {ID ":3", "rack:4", STORED_CANCELLED_MOVES},
+        {ID "/0", "0g", STORED_HELD_PARTS},
+        {ID, "2", STORED_RESTORES}};
+    FOR_EACH(row, rows, ARRAY_LENGTH(rows)) {
+        struct stored_row parsed = stored_row_parse(row->table, row->key, row->text);
+        assert_int_equal(parsed.status, STORED_MALFORMED_VALUE);
+        assert_int_equal(parsed.number, -1);
+    }
+    /* Release 0.10.0 stored no time if self-healing had paused itself. */
+    assert_int_equal(stored_row_parse(STORED_CLUSTER, STORED_KEY_PAUSED, "").status,
+                     STORED_READABLE);
+}
+
+static void test_the_document_lists_every_table(void **state UNUSED)
+{
+    LOCAL_ARENA(arena);
+    enum { DOCUMENT_BYTES = 1 << 16 };
+    char *document = arena_alloc(&arena, DOCUMENT_BYTES);
+    FILE *file = fopen(STORED_TABLES_DOCUMENT, "r");
+    assert_non_null(file);
+    assert_true(fread(document, 1, DOCUMENT_BYTES - 1, file) > 0);
+    fclose(file);
+    FOR_EACH(def, stored_table_defs, STORED_TABLE_COUNT) {
+        const char *at =
+            strstr(document, arena_printf(&arena, "| `%s` | %s |", def->name, def->resource));
+        assert_non_null(at);
+        const char *line = arena_printf(&arena, "%.*s", (int)strcspn(at, "\n") + 1, at);
+        assert_non_null(strstr(line, arena_printf(&arena, "`%s`", wire_message_name(def->schema))));
+        assert_non_null(
+            strstr(line, arena_printf(&arena, "| %s | %s |\n", def->is_backed_up ? "yes" : "no",
+                                      def->is_exported ? "yes" : "no")));
+    }
+}
+
+static void test_keys(void **state UNUSED)
+{
+    static const struct raw_row malformed[] = {
+        {"", "", STORED_DRAINS},        {"04", "", STORED_DRAINS},
+        {"-1", "", STORED_DRAINS},      {"4", "", STORED_UNDELETED},
+        {ID "A", "", STORED_UNDELETED}, {ID, "", STORED_UNCLEAN_RESTARTS},
+        {ID, "", STORED_MOVES},         {ID "/3", "", STORED_MOVES},
+        {ID ":3x", "", STORED_MOVES},   {"fill:-1", "", STORED_INTENTS},
+        {"rack:3", "", STORED_INTENTS}, {"4", "", STORED_NODE_PRINCIPALS},
+        {"x", "", STORED_POLICIES}};
+    FOR_EACH(row, malformed, ARRAY_LENGTH(malformed)) {
+        assert_int_equal(stored_row_parse(row->table, row->key, "").status, STORED_MALFORMED_KEY);
+    }
+    struct stored_key_parts parts = stored_row_parse(STORED_MOVES, ID ":3", "").parts;
+    assert_string_equal(stored_key_of_partition(&parts.topic_id, parts.index).text, ID ":3");
+    parts = stored_row_parse(STORED_INTENTS, "fill:7", "").parts;
+    assert_string_equal(stored_key_of_goal(parts.index, parts.node_id).text, "fill:7");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_samples_are_read_and_written_in_both_formats),
+        cmocka_unit_test(test_every_table_has_a_sample_and_its_own_resource),
+        cmocka_unit_test(test_cut_extended_and_later_values_are_unreadable),
+        cmocka_unit_test(test_a_bad_field_makes_the_row_unreadable),
+        cmocka_unit_test(test_the_document_lists_every_table),
+        cmocka_unit_test(test_keys)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
