@@ -1,5 +1,6 @@
-/* Happy path: all nodes support versioned rows for a minute -> the controller stores
- * STORED_KEY_VERSIONED, which changes the format of all writes -> it rewrites the older rows.
+/* Happy path: all nodes support versioned rows for metadata.upgrade.delay.ms -> the controller
+ * stores STORED_KEY_VERSIONED, which changes the format of all writes -> it rewrites the older
+ * rows.
  *
  * Failure modes: every new controller checks all rows, so a failover only delays the conversion.
  * Only other software writes an unreadable row, so a report at the start of a term misses none. */
@@ -8,6 +9,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/stored_tables.h"
+#include "broker/config/broker_config.h"
 
 enum {
     CHECK_INTERVAL_MS = 5000,
@@ -35,6 +37,19 @@ static void report_unreadable_rows(const struct controller *controller)
     }
 }
 
+/* The delay also lets the older nodes of a cluster that is only just starting register. */
+static int64_t upgrade_delay_ms(const struct controller *controller)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    return settings != NULL ? settings_long(settings->values, "metadata.upgrade.delay.ms")
+                            : INT64_MAX;
+}
+
+static int64_t check_interval_ms(const struct controller *controller)
+{
+    return MIN(MAX(upgrade_delay_ms(controller) / 4, STEP_INTERVAL_MS * 10), CHECK_INTERVAL_MS);
+}
+
 static void adopt_versioned_rows(struct controller *controller, struct record_list *records)
 {
     struct row_review *review = &controller->row_review;
@@ -43,7 +58,7 @@ static void adopt_versioned_rows(struct controller *controller, struct record_li
         mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
                                 BARNABAS_LEVEL_VERSIONED_ROWS) >= 0) {
         review->older_node_seen_ms = now_ms;
-    } else if (now_ms - review->older_node_seen_ms >= ROW_REVIEW_UPGRADE_DELAY_MS) {
+    } else if (now_ms - review->older_node_seen_ms >= upgrade_delay_ms(controller)) {
         env_info(controller->env, "controller: every node has been upgraded; converting the stored "
                                   "tables to a format that release 0.10.0 cannot read");
         stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_VERSIONED,
@@ -91,7 +106,7 @@ static void on_review_timer(struct env_timer *timer)
     }
     if (review->table < STORED_TABLE_COUNT) {
         env_timer_after(controller->env, timer,
-                        is_versioned ? STEP_INTERVAL_MS : CHECK_INTERVAL_MS);
+                        is_versioned ? STEP_INTERVAL_MS : check_interval_ms(controller));
     }
     if (records.count > 0) {
         /* A failure is logged. The rows stay readable, and the next controller converts them. */
@@ -105,7 +120,7 @@ void row_review_start(struct controller *controller)
     report_unreadable_rows(controller);
     controller->row_review = (struct row_review){.timer.fire = on_review_timer,
                                                  .older_node_seen_ms = env_now_ms(controller->env)};
-    env_timer_after(controller->env, &controller->row_review.timer, CHECK_INTERVAL_MS);
+    env_timer_after(controller->env, &controller->row_review.timer, check_interval_ms(controller));
 }
 
 void row_review_stop(struct controller *controller)

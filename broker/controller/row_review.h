@@ -7,10 +7,6 @@
 
 struct controller;
 
-/* For this long, every node must support versioned rows. Older nodes of a cluster that is only just
- * starting have then registered. */
-enum { ROW_REVIEW_UPGRADE_DELAY_MS = 60000 };
-
 struct row_review {
     struct env_timer timer;
     int64_t older_node_seen_ms; /* monotonic */

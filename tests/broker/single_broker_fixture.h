@@ -15,6 +15,8 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/env/sim.h"
 
+enum { UPGRADE_DELAY_MS = 60000 }; /* the default of metadata.upgrade.delay.ms */
+
 struct one_broker {
     struct sim *sim;
     struct sim_node *node;

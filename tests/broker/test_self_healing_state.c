@@ -346,15 +346,15 @@ static void test_rows_are_converted_after_the_last_upgrade(void **state)
     }
     stored_table_put_text(&records, STORED_MAINTENANCE, "77", "soon");
     commit();
-    sim_run_for(nodes->sim, ROW_REVIEW_UPGRADE_DELAY_MS + 15000);
+    sim_run_for(nodes->sim, UPGRADE_DELAY_MS + 15000);
     assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
     put_unregistration(PREVIOUS_BROKER);
     commit();
-    sim_run_for(nodes->sim, ROW_REVIEW_UPGRADE_DELAY_MS / 2);
+    sim_run_for(nodes->sim, UPGRADE_DELAY_MS / 2);
     assert_int_equal(count_rows_in(STORED_FORMAT_VERSIONED), 0);
 
     /* The next controller finishes the conversion. */
-    AWAIT(count_rows_in(STORED_FORMAT_VERSIONED) > 100, ROW_REVIEW_UPGRADE_DELAY_MS);
+    AWAIT(count_rows_in(STORED_FORMAT_VERSIONED) > 100, UPGRADE_DELAY_MS);
     assert_true(count_rows_in(STORED_FORMAT_0_10) > 0);
     nodes_kill(&nodes->items[CONTROLLER - 1]);
     nodes_start(&nodes->items[CONTROLLER - 1]);

@@ -143,7 +143,7 @@ static void test_a_hold_survives_its_conversion_and_an_unreadable_row(void **sta
     delete_topic();
     const struct stored_row *row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
     assert_int_equal(stored_format_of(row->text), STORED_FORMAT_0_10);
-    brokers_run(t, ROW_REVIEW_UPGRADE_DELAY_MS + 15000);
+    brokers_run(t, UPGRADE_DELAY_MS + 15000);
     row = stored_table_find(image(), STORED_HELD_TOPICS, UUID_TEXT(&id));
     assert_int_equal(stored_format_of(row->text), STORED_FORMAT_VERSIONED);
     const char *text = arena_strdup(&f->arena, row->text);

@@ -152,6 +152,15 @@ static void set_snapshots(struct server *server)
     }
 }
 
+static void set_metadata(struct server *server)
+{
+    uint64_t seed = server->simulation->seed;
+    set_number(server, "metadata.slice.max.items", (int64_t[]){500, 1, 500, 4, 16}[seed % 5]);
+    /* The stored rows are converted at once, during the faults, or seldom. */
+    set_number(server, "metadata.upgrade.delay.ms",
+               (int64_t[]){0, 1500, 6000, 60000}[seed / 2 % 4]);
+}
+
 static void set_transactions(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -379,7 +388,7 @@ void server_configure(struct server *server, const char *voters)
     /* The assignments are computed always, sometimes or never on a worker. */
     set_number(server, "group.consumer.assignor.inline.max.cost",
                40 * (int64_t)(run->seed / 3 % 4));
-    set_number(server, "metadata.slice.max.items", (int64_t[]){500, 1, 500, 4, 16}[run->seed % 5]);
+    set_metadata(server);
     set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.heartbeat.interval.ms", 250);
