@@ -120,6 +120,18 @@ struct resolving {
     void *ctx;
 };
 
+/* Other software may have stored an override that this release cannot read. The default could then
+ * delete what the override keeps, so these values apply instead. */
+static const struct {
+    const char *name;
+    const char *text;
+} KEEPING_VALUES[] = {{"cleanup.policy", ""},
+                      {"delete.retention.ms", "4611686018427387903"},
+                      {"min.compaction.lag.ms", "4611686018427387903"},
+                      {"remote.storage.enable", "true"},
+                      {"retention.bytes", "-1"},
+                      {"retention.ms", "-1"}};
+
 /* Returns the effective value of topic setting `name`, or a zeroed struct if it has no value. The
  * caller frees the result with setting_value_free(). */
 static struct setting_value resolve(const struct resolving *r, const char *name,
@@ -133,6 +145,14 @@ static struct setting_value resolve(const struct resolving *r, const char *name,
     struct setting_value value;
     const char *own = r->override_of != NULL ? r->override_of(r->ctx, name) : NULL;
     if (own != NULL && setting_parse(def, own, &value, NULL) == ERR_NONE) {
+        return value;
+    }
+    int keeping = own == NULL ? -1
+                              : FIND_INDEX(i, ARRAY_LENGTH(KEEPING_VALUES),
+                                           strcmp(KEEPING_VALUES[i].name, name) == 0);
+    if (keeping >= 0) {
+        enum err error = setting_parse(def, KEEPING_VALUES[keeping].text, &value, NULL);
+        ASSERT(error == ERR_NONE);
         return value;
     }
     if (r->bs->topic_defaults[index] == NULL) {

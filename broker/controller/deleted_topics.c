@@ -54,17 +54,24 @@ static int32_t find_older_node(const struct controller *controller, bool include
         controller->config.node_id, BARNABAS_LEVEL_SELF_HEALING);
 }
 
-/* A broker of other software erases held data, the remote segments included. */
-static int64_t cluster_retention_ms(const struct controller *controller)
+/* Returns the longest time for which any topic may stay held. A setting that this controller merely
+ * lacks shortens no hold. A broker of other software erases held data, remote segments included. */
+static int64_t hold_limit_ms(const struct controller *controller)
 {
     const struct broker_settings *settings = controller->config.settings;
     if (settings == NULL || find_older_node(controller, false) >= 0) {
         return 0;
     }
-    bool is_new = stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
     return settings_has_value(settings->values, retention_key)
                ? settings_long(settings->values, retention_key)
-               : (is_new ? DEFAULT_RETENTION_MS : 0);
+               : INT64_MAX;
+}
+
+static int64_t cluster_retention_ms(const struct controller *controller)
+{
+    int64_t limit_ms = hold_limit_ms(controller);
+    bool is_new = stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
+    return limit_ms != INT64_MAX ? limit_ms : (is_new ? DEFAULT_RETENTION_MS : 0);
 }
 
 /* Returns for how long `topic`, or a topic without configs if it is NULL, would be held now. */
@@ -82,12 +89,11 @@ static int64_t hold_time_ms(const struct controller *controller, const struct im
     return own != NULL ? MIN(cluster_ms, strtoll(own, NULL, 10)) : cluster_ms;
 }
 
-static int64_t expiry_ms(const struct held_topic *topic, int64_t cluster_ms)
+/* Reports of lost replicas do not end a hold, because their brokers may only lack a disk for now.
+ */
+static int64_t expiry_ms(const struct held_topic *topic, int64_t limit_ms)
 {
-    bool is_erased =
-        topic->lost_partition_count == topic->partition_count && !topic->has_remote_data;
-    return is_erased || cluster_ms == 0 ? 0
-                                        : topic->deleted_ms + MIN(topic->retention_ms, cluster_ms);
+    return limit_ms == 0 ? 0 : topic->deleted_ms + MIN(topic->retention_ms, limit_ms);
 }
 
 static int32_t count_lost(const struct image *image, const struct held_topic_state *state)
@@ -246,10 +252,10 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         }
         ARRAY_SORT(list.items, list.count, by_usage);
     }
-    int64_t cluster_ms = cluster_retention_ms(controller);
+    int64_t limit_ms = hold_limit_ms(controller);
     int64_t kept = 0;
     FOR_EACH_ITEM(entry, list) {
-        bool is_expired = expiry_ms(&entry->topic, cluster_ms) <= env_wall_ms(controller->env);
+        bool is_expired = expiry_ms(&entry->topic, limit_ms) <= env_wall_ms(controller->env);
         kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
         /* Unless the room is needed now, many expired topics are spread over several checks. */
         if (is_crowded ? is_expired || kept > KEPT_PARTS
@@ -257,7 +263,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
             held_topic_remove(&records, &entry->topic);
             env_info(controller->env, "controller: purging deleted topic %.*s: %s",
                      (int)entry->topic.name.size, entry->topic.name.data,
-                     is_expired ? "deleted.topic.retention.ms has passed, or no replica is left"
+                     is_expired ? "deleted.topic.retention.ms has passed"
                                 : "too many deleted topics are held");
         }
     }
@@ -346,13 +352,13 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
     const char *name = wire_str_dup(call->arena, request->name);
     response->retention_ms = hold_time_ms(
         controller, name != NULL ? image_topic_by_name(controller->image, name) : NULL);
-    int64_t cluster_ms = cluster_retention_ms(controller);
+    int64_t limit_ms = hold_limit_ms(controller);
     struct held_list list = list_held(controller->image, call->arena);
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
     ITEMS_RESERVE(call->arena, response->topics, list.count);
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;
-        if (expiry_ms(topic, cluster_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
+        if (expiry_ms(topic, limit_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
             response->topics.items[response->topics.count++] =
                 (struct list_deleted_topics_response_topic){topic->name,
                                                             topic->topic_id,
@@ -360,7 +366,7 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
                                                             topic->lost_partition_count,
                                                             topic->deleted_by,
                                                             topic->deleted_ms,
-                                                            expiry_ms(topic, cluster_ms)};
+                                                            expiry_ms(topic, limit_ms)};
         }
     }
 }

@@ -222,6 +222,11 @@ int64_t image_next_producer_id(const struct image *image)
     return image->next_producer_id;
 }
 
+int32_t image_epoch(const struct image *image)
+{
+    return image->epoch;
+}
+
 int64_t image_offset(const struct image *image)
 {
     return image->offset;

@@ -169,6 +169,8 @@ int64_t image_next_producer_id(const struct image *image);
 
 /* Returns the offset of the last applied record, or -1 if the image is empty. */
 int64_t image_offset(const struct image *image);
+/* Returns the leader epoch of the last applied record, or -1. */
+int32_t image_epoch(const struct image *image);
 int64_t image_timestamp_ms(const struct image *image);
 /* Returns true while a metadata transaction (KIP-868) is open. */
 bool image_in_transaction(const struct image *image);

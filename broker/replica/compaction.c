@@ -173,6 +173,8 @@ void compaction_on_replica_dropped(struct replica *replica)
 static void delete_outdated_copy(struct replica *replica)
 {
     const struct outdated_copy *copy = replica->outdated_copy;
+    ASSERT(isr_has(replica, replica->manager->config.broker_id) &&
+           replica->high_watermark >= copy->committed_offset);
     if (copy->old.path != NULL) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: the new copy is in sync; deleting %s",
                          replica->topic, replica->key.partition, copy->old.path);

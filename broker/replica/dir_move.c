@@ -33,6 +33,7 @@ struct dir_move {
 
 static void remove_remnants(const struct replica *replica, bool keep_data)
 {
+    ASSERT(keep_data || replica->deleting || dir_assignment_is_committed(replica));
     const struct replica_manager *manager = replica->manager;
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_remove_remnants(manager->dirs[i], &replica->key.topic_id, replica->key.partition,

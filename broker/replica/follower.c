@@ -86,8 +86,28 @@ void follower_back_off(struct replica *replica, const char *reason)
     fetcher_mark_changed(replica);
 }
 
+/* Returns true if an unclean election explains why the leader lacks committed records. */
+static bool loss_is_accepted(const struct replica *replica)
+{
+    const struct image_partition *partition = replica_metadata(replica);
+    return replica->settings->unclean_election ||
+           log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
+}
+
+/* Damage at the end of a log can hide the start of a leader epoch. The log then seems to diverge,
+ * and the other replicas' batches seem not to fit, until it is truncated and fetched again. */
+static bool has_only_unrepairable_damage_from(const struct log *log, int64_t offset)
+{
+    const struct log_damage *range = log_damage_from(log, offset);
+    return range != NULL && range->state == LOG_DAMAGE_NO_COPY && range->first_offset <= offset &&
+           range->next_offset >= log_assigned_end(log);
+}
+
 static void truncate_log(struct replica *replica, int64_t offset)
 {
+    int64_t first_removed = MAX(offset, log_start(replica->log));
+    ASSERT(first_removed >= replica->high_watermark || loss_is_accepted(replica) ||
+           has_only_unrepairable_damage_from(replica->log, first_removed));
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
         replica_log_line(
             replica, LOGGER_WARN,
@@ -106,23 +126,6 @@ static void truncate_log(struct replica *replica, int64_t offset)
     }
     replica_clamp_high_watermark(replica);
     update_writing(replica);
-}
-
-/* Returns true if an unclean election explains why the leader lacks committed records. */
-static bool loss_is_accepted(const struct replica *replica)
-{
-    const struct image_partition *partition = replica_metadata(replica);
-    return replica->settings->unclean_election ||
-           log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
-}
-
-/* Damage at the end of a log can hide the start of a leader epoch. The log then seems to diverge,
- * and the other replicas' batches seem not to fit, until it is truncated and fetched again. */
-static bool has_only_unrepairable_damage_from(const struct log *log, int64_t offset)
-{
-    const struct log_damage *range = log_damage_from(log, offset);
-    return range != NULL && range->state == LOG_DAMAGE_NO_COPY && range->first_offset <= offset &&
-           range->next_offset >= log_assigned_end(log);
 }
 
 /* A recovering leader's high watermark may be far too low, and its source may have lost its disk
@@ -286,6 +289,7 @@ follower_probe_listed_offset(const struct probe *probe, const struct client_resu
 
 static void restart_log_at(struct replica *replica, int64_t offset)
 {
+    ASSERT(offset > log_assigned_end(replica->log));
     replica_log_line(
         replica, LOGGER_WARN,
         "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "

@@ -96,6 +96,7 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
         env_post(manager->env, &replica->advance_post); /* The high watermark has waited. */
     }
     if (change->kind == CHANGE_DELETE) {
+        ASSERT(image_topic_by_id(manager->update.image, &key->topic_id) == NULL);
         if (replica != NULL) {
             replica->is_held = held_topic_exists(manager->image, &key->topic_id);
             replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);

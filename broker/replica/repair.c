@@ -167,6 +167,7 @@ static bool may_start_after(const struct log *log, const struct log_damage *rang
  * the files. */
 static void start_after_missing_segments(struct replica *replica, const struct log_damage *range)
 {
+    ASSERT(range->missing && range->first_offset <= log_local_start(replica->log));
     replica_log_line(replica, LOGGER_WARN,
                      "%s-%d: the segment files with the offsets %lld to %lld are missing, and no "
                      "replica has them; the local log now starts at offset %lld",

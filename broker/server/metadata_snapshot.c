@@ -1,6 +1,7 @@
 /* Loads the metadata image from a KRaft snapshot, and writes new snapshots of the image. */
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
+#include "broker/server/quorum_recovery.h"
 
 void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
 {
@@ -21,6 +22,16 @@ void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
         server_fail(broker, BROKER_EXIT_FAILED,
                     "cannot load the metadata snapshot up to offset %lld: %s",
                     (long long)part->last_offset, text.text);
+        return;
+    }
+    /* A running broker deletes the replicas that a new image lacks, but recovered metadata may be
+     * older than they are. A starting broker keeps them as strays. */
+    if (part->last && broker->publishing && broker->replicas != NULL &&
+        (int64_t)part->epoch - image_epoch(broker->image) >= QUORUM_RECOVERY_EPOCH_GAP) {
+        server_fail(broker, BROKER_EXIT_FAILED,
+                    "the metadata quorum was recovered while this broker was running; start the "
+                    "broker again, and it keeps the replicas that the recovered metadata lacks as "
+                    "-stray directories");
         return;
     }
     if (part->last) {

@@ -64,7 +64,7 @@ static bool is_valid_held(const void *value)
 {
     const struct held_topic *topic = value;
     return (uint32_t)topic->part_count <= STORED_PARTS_MAX && is_amount(topic->deleted_ms) &&
-           topic->retention_ms >= 0;
+           is_amount(topic->retention_ms);
 }
 
 static bool is_valid_restore(const void *value)

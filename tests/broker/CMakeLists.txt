@@ -40,6 +40,7 @@ unit_test(test_delegation_tokens SOURCES test_delegation_tokens.c three_broker_f
 unit_test(test_cluster_id SOURCES test_cluster_id.c USES server simenv)
 unit_test(test_dir_assignments SOURCES test_dir_assignments.c fake_voters.c single_broker_fixture.c USES server simenv)
 unit_test(test_replica_corruption SOURCES test_replica_corruption.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_recovered_metadata SOURCES test_recovered_metadata.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_offline_dirs SOURCES test_offline_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_full_disks SOURCES test_full_disks.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_hung_disks SOURCES test_hung_disks.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

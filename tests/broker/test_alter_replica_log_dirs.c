@@ -316,6 +316,24 @@ static void test_moved_log_loses_its_topic_id(void **state)
     move_and_lose_topic_id(true);
 }
 
+static void test_a_remnant_without_a_topic_id_is_kept(void **state)
+{
+    (void)state;
+#define MOVED "/data/a/t-0.6d6f7665642d746f0000000000000000"
+#define EMPTY "/data/a/u-0.6d6f7665642d746f0000000000000000"
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    brokers_stop(t, 1);
+    sim_disk_mkdir(node, MOVED "-delete");
+    sim_disk_mkdir(node, EMPTY "-delete");
+    sim_disk_put(node, MOVED "-delete/00000000000000000000.log", "records", 7);
+    brokers_start(t, 1);
+    brokers_run(t, 2000);
+    assert_true(sim_disk_exists(node, MOVED "-stray/00000000000000000000.log"));
+    assert_false(sim_disk_exists(node, EMPTY "-delete") || sim_disk_exists(node, EMPTY "-stray"));
+    three_brokers_free(t);
+}
+
 /* The log starts at the beginning of the missing segment, or inside it. */
 static void test_move_meets_missing_segment(void **state)
 {
@@ -375,6 +393,7 @@ int main(void)
         cmocka_unit_test(test_interruptions),
         cmocka_unit_test(test_truncation_during_move),
         cmocka_unit_test(test_moved_log_loses_its_topic_id),
+        cmocka_unit_test(test_a_remnant_without_a_topic_id_is_kept),
         cmocka_unit_test(test_move_meets_missing_segment),
         cmocka_unit_test(test_dir_is_chosen_before_the_topic_exists),
     };

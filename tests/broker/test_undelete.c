@@ -281,7 +281,7 @@ static void test_a_short_replica_needs_an_unclean_election(void **state)
 {
     (void)state;
     start(THREE_BROKERS);
-    brokers_set_topic_config(t, "t", "remote.storage.enable", "false"); /* It stays listed. */
+
     brokers_produce(t, "t", 4);
     brokers_stop(t, 3);
     brokers_run(t, 5000);
@@ -355,8 +355,79 @@ static void test_reclaims_space_from_another_directory_before_refusing_a_write(v
     assert_int_equal(brokers_produce_bytes(t, 1, other, 900000), 0);
     assert_int_equal(brokers_produce_bytes(t, 1, other, 900000), KAFKA_KAFKA_STORAGE_ERROR);
     brokers_run(t, 3000);
-    assert_int_equal(list("t")->topics.count, 0);
-    assert_int_equal(ALTER(id, .allow_lost = true), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_null(held_dir(1));
+    assert_int_equal(list("t")->topics.items->lost_partition_count, 1);
+}
+
+enum { SAVED_FILES_MAX = 32 };
+
+struct saved_file {
+    const char *path;
+    const void *data;
+    size_t size;
+};
+
+static void copy_held_file(void *to, const char *path, const uint8_t *data, size_t size)
+{
+    struct saved_file *file =
+        ARRAY_FIND(item, (struct saved_file *)to, SAVED_FILES_MAX, item->path == NULL);
+    assert_non_null(file);
+    *file =
+        (struct saved_file){arena_strdup(&f->arena, path), arena_dup(&f->arena, data, size), size};
+}
+
+static void test_a_hold_outlasts_the_absence_of_its_only_replica(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    brokers_stop(t, 1);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    struct saved_file files[SAVED_FILES_MAX] = {0};
+    const char *dir = held_dir(1);
+    sim_disk_walk(node, dir, copy_held_file, files);
+    remove_held_dir(1);
+    brokers_start(t, 1);
+    brokers_run(t, 10000);
+    assert_int_equal(list("t")->topics.count, 1);
+    assert_int_equal(list("t")->topics.items->lost_partition_count, 1);
+
+    brokers_stop(t, 1);
+    sim_disk_mkdir(node, dir);
+    for (const struct saved_file *file = files; file->path != NULL; file++) {
+        sim_disk_put(node, file->path, file->data, file->size);
+    }
+    brokers_start(t, 1);
+    brokers_run(t, 5000);
+    assert_int_equal(ALTER(id, .allow_lost = true), KAFKA_NONE);
+    assert_int_equal(brokers_elect_unclean(t, 1, "t"), KAFKA_NONE);
+    brokers_await_isr(t, 1, "t", 1);
+    assert_int_equal(read_from(0), 10);
+}
+
+static void test_a_missing_setting_shortens_no_hold(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    struct record_list records = {0};
+    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
+    assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
+                     ERR_NONE);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "60000");
+    brokers_produce(t, "t", 1);
+    delete_topic();
+    record_list_truncate(&records, 0);
+    add_config_record(&records, IMAGE_RESOURCE_BROKER, wire_str(""), wire_str(RETENTION),
+                      WIRE_STR_NULL);
+    assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
+                     ERR_NONE);
+    record_list_free(&records);
+    brokers_run(t, 5000);
+    assert_int_equal(list("t")->retention_ms, 0);
+    assert_non_null(held_dir(1));
+    brokers_run(t, 60000);
+    assert_null(held_dir(1));
 }
 
 static void test_expiry_erases_files_and_offsets(void **state)
@@ -686,6 +757,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),
         cmocka_unit_test_teardown(test_a_hold_survives_its_conversion_and_an_unreadable_row, stop),
+        cmocka_unit_test_teardown(test_a_hold_outlasts_the_absence_of_its_only_replica, stop),
+        cmocka_unit_test_teardown(test_a_missing_setting_shortens_no_hold, stop),
         cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),
         cmocka_unit_test_teardown(test_a_broker_that_missed_the_deletion_holds_its_replica, stop),
         cmocka_unit_test_teardown(test_only_a_complete_replica_leads, stop),

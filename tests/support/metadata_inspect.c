@@ -147,11 +147,6 @@ bool image_equal(const struct image *a, const struct image *b)
     return compare.equal;
 }
 
-int32_t image_epoch(const struct image *image)
-{
-    return image->epoch;
-}
-
 bool image_delta_empty(const struct image_delta *delta)
 {
     return delta->topic_count == 0 && delta->broker_count == 0 && delta->configs_count == 0 &&

@@ -7,8 +7,6 @@ struct controller;
 
 /* Returns true if both images have the same contents, offset and epoch. */
 bool image_equal(const struct image *a, const struct image *b);
-/* Returns the leader epoch of the last applied record, or -1 if the image is empty. */
-int32_t image_epoch(const struct image *image);
 bool image_delta_empty(const struct image_delta *delta);
 
 /* Returns the epoch in which the controller is active, or -1 if it is inactive. */

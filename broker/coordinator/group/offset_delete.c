@@ -386,12 +386,13 @@ static bool is_stale(void *ctx, const struct committed_offset *offset)
 {
     const struct stale_check *check = ctx;
     const struct image *image = check->shard->service->image;
+    ASSERT(image != NULL);
     if (held_topic_exists(image, &offset->value.topic_id) ||
         held_topic_exists(image, offset_newest_topic_id(offset))) {
         return false;
     }
     if (check->topic == NULL) { /* An alias of an undeleted topic has yet to move back. */
-        return image == NULL || image_topic_by_id(image, offset_newest_topic_id(offset)) == NULL;
+        return image_topic_by_id(image, offset_newest_topic_id(offset)) == NULL;
     }
     return !offset_has_topic_id(offset, &check->topic->id) &&
            (check->was_deleted ||

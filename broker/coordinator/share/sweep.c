@@ -44,6 +44,7 @@ static void prune_log(struct coordinator_wait *wait, enum kafka_error error)
     const struct log *log = replica_log(shard->base.replica);
     int64_t record_count = log != NULL ? shard->prune_offset - log_start(log) : 0;
     if (error == KAFKA_NONE && record_count > 0) {
+        ASSERT(shard->scan.current == NULL); /* The sweep has seen every state's snapshot. */
         error = replica_delete_records(shard->base.replica, &shard->prune_offset);
         shard->service->metrics.pruned_record_count += error == KAFKA_NONE ? record_count : 0;
     }

@@ -266,6 +266,8 @@ enum kafka_error txn_store(struct txn_shard *shard, struct wire_str id,
 
 void txn_add_tombstone(struct coordinator_batch *batch, const struct transaction *txn)
 {
+    ASSERT(txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn) &&
+           txn->held == NULL);
     struct transaction_log_key key = {wire_str(txn->id)};
     coordinator_batch_add(batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key, NULL, 0,
                           NULL);

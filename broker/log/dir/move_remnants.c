@@ -117,13 +117,10 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
         bytes_printf(&path, "%s/%s/partition.metadata", dir_path, remnant->name);
         enum checked_state state = CHECKED_ABSENT;
         enum err e = checked_file_read(fs, (const char *)path.data, &content, &state, text);
-        if (e == ERR_NONE) {
-            /* A remnant without a valid topic ID matches no replica, and is deleted. */
-            struct err_text ignored;
-            (void)partition_metadata_parse(content.data, content.size, &remnant->topic_id,
-                                           &ignored);
-        }
         RETURN_IF_ERROR(e);
+        /* A remnant without a valid topic ID matches no replica, and becomes a stray. */
+        struct err_text ignored;
+        (void)partition_metadata_parse(content.data, content.size, &remnant->topic_id, &ignored);
     }
     /* The previous process may have died between a rename and its sync. A power loss must not bring
      * the old log back after the new one has accepted records. */
@@ -157,6 +154,10 @@ static void removal_run(struct task *task, struct env_fs *fs)
     struct removal_task *t = CONTAINER_OF(task, struct removal_task, task);
     const char *path = t->from;
     enum err e = ERR_NONE;
+    if (t->keep_data && env_fs_rmdir(fs, t->from, NULL) == ERR_NONE) {
+        t->keep_data = false; /* An interrupted removal has left the directory empty. */
+        return;
+    }
     if (strcmp(t->from, t->to) != 0) {
         e = env_fs_rename(fs, t->from, t->to, &task->text);
         if (e == ERR_NONE) {
@@ -176,9 +177,9 @@ static void removal_finished(struct task *task)
     struct removal_task *t = CONTAINER_OF(task, struct removal_task, task);
     if (task->error == ERR_NONE && t->keep_data) {
         env_warn(task->dir->env,
-                 "%s is left from a move between log directories, and the replica's own log is "
-                 "missing. It may hold some of the records; delete it when you no longer need "
-                 "them",
+                 "%s is left from a move or a new copy of a replica, and that replica's log or "
+                 "this directory's topic id is missing. It may hold some of the records; delete it "
+                 "when you no longer need them",
                  t->to);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         err_wrap(&task->text, "cannot remove %s", t->from);
@@ -251,7 +252,7 @@ void log_dir_prune_remnants(struct log_dir *dir,
 {
     LIST_FOREACH_ENTRY(remnant, &dir->remnants, struct remnant, node) {
         if (!is_hosted(ctx, &remnant->topic_id, remnant->partition)) {
-            remove_listed(dir, remnant, false);
+            remove_listed(dir, remnant, uuid_is_zero(&remnant->topic_id));
         }
     }
 }

@@ -313,6 +313,7 @@ static void apply_plan(struct partition_restore *r)
     struct restore_attempt *a = &r->attempt;
     const struct backup_partition *source = &a->plan.description;
     struct log *log = r->target.log;
+    ASSERT(r->topic.state != RESTORE_DONE); /* No client has written to the log. */
     r->status = (restored_partition){r->target.partition, .start_offset = source->log_start_offset,
                                      .end_offset = source->end_offset};
     r->next_producer_id = a->plan.next_producer_id;

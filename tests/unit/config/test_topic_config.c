@@ -122,6 +122,29 @@ static void flush_ms_precedence(void **state)
     broker_settings_free(bs);
 }
 
+static void an_unreadable_override_deletes_nothing(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    assert_int_equal(broker_settings_set(bs, "log.retention.bytes=1000", NULL), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, NULL), ERR_NONE);
+    struct pair own[] = {{"cleanup.policy", "compact,archive"},
+                         {"retention.ms", "-2"},
+                         {"retention.bytes", "all"},
+                         {"delete.retention.ms", "-1"},
+                         {"min.compaction.lag.ms", "-1"},
+                         {"remote.storage.enable", "on"},
+                         {"segment.ms", "x"},
+                         {NULL, NULL}};
+    struct topic_settings topic = topic_settings_resolve(bs, find_pair, own);
+    assert_true(!topic.cleanup_delete && !topic.cleanup_compact && topic.remote_storage_enable);
+    assert_true(topic.retention_ms == -1 && topic.retention_bytes == -1);
+    assert_true(topic.delete_retention_ms == INT64_MAX / 2 &&
+                topic.min_compaction_lag_ms == INT64_MAX / 2);
+    assert_int_equal(topic.segment_ms, topic_settings_resolve(bs, NULL, NULL).segment_ms);
+    broker_settings_free(bs);
+}
+
 static void validates_overrides(void **state)
 {
     (void)state;
@@ -207,6 +230,7 @@ int main(void)
         cmocka_unit_test(default_local_retention_must_fit),
         cmocka_unit_test(topic_overrides_broker),
         cmocka_unit_test(flush_ms_precedence),
+        cmocka_unit_test(an_unreadable_override_deletes_nothing),
         cmocka_unit_test(validates_overrides),
         cmocka_unit_test(checks_throttled_replicas),
         cmocka_unit_test(describes_values_and_sources),
