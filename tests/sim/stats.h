@@ -152,8 +152,8 @@ struct run_stats {
     uint64_t undeletes;
     uint64_t boots_without_disk;
     uint64_t false_quorums; /* Times that all controllers were formatted again. */
-    uint64_t dir_moves; /* Moves between log directories started or cancelled. */
-    uint64_t restores;  /* Brokers restored from an old copy of their disks. */
+    uint64_t dir_moves;     /* Moves between log directories started or cancelled. */
+    uint64_t restores;      /* Brokers restored from an old copy of their disks. */
     uint64_t txns;
     uint64_t txn_commits;
     uint64_t txn_fenced; /* Producer instances that were fenced. */

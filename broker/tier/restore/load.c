@@ -52,7 +52,7 @@ static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
     if (find_outcome(r, producer_id, first_offset) != BACKUP_OUTCOME_ABORT &&
         r->status.aborted_count++ < RESTORE_LISTED_TRANSACTIONS) {
         r->status.aborted.items[r->status.aborted.count++] =
-            (struct describe_restores_response_transaction){producer_id, first_offset};
+            (struct stored_restore_progress_transaction){producer_id, first_offset};
     }
 }
 
@@ -313,6 +313,7 @@ static void apply_plan(struct partition_restore *r)
     struct restore_attempt *a = &r->attempt;
     const struct backup_partition *source = &a->plan.description;
     struct log *log = r->target.log;
+    ASSERT(r->topic.state != RESTORE_DONE); /* No client has written to the log. */
     r->status = (restored_partition){r->target.partition, .start_offset = source->log_start_offset,
                                      .end_offset = source->end_offset};
     r->next_producer_id = a->plan.next_producer_id;
