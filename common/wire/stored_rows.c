@@ -135,7 +135,9 @@ struct stored_key stored_key_of_goal(int trigger, int32_t broker_id)
 
 struct stored_key stored_key_of_node_slot(int32_t node_id, int32_t index)
 {
-    return join_key(stored_key_of_broker(node_id).text, " ", index);
+    struct stored_key key;
+    snprintf(key.text, sizeof key.text, "%" PRId32 " %" PRId32, node_id, index);
+    return key;
 }
 
 static bool get_topic_id(const char **at, struct uuid *id)

@@ -1,5 +1,6 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
+#include "broker/log/format/gap_index.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
@@ -905,6 +906,73 @@ static void test_missing_segment_is_not_deleted_elsewhere(void **state)
     three_brokers_free(t);
 }
 
+/* Returns a cluster in which broker 1 leads the compacted topic "t", with segments of 5 records. */
+static struct three_brokers *create_compacted_topic(int broker_count, int32_t replica_count)
+{
+    struct three_brokers *t = three_brokers_new(2, broker_count);
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, replica_count);
+    brokers_run(t, 1000);
+    for (int offset = 0; offset < RECORDS; offset += 5) {
+        brokers_produce(t, "t", 5);
+        log_roll(replica_log(brokers_replica(t, 1, "t")));
+    }
+    brokers_set_topic_config(t, "t", "min.compaction.lag.ms", "9000000000000");
+    brokers_set_topic_config(t, "t", "cleanup.policy", "compact");
+    brokers_run(t, CHECKPOINT_MS);
+    return t;
+}
+
+/* Crashes broker 1, and restarts it without the segment with the offsets 5 to 9 and without the
+ * files that could tell that loss from compaction. */
+static void lose_compacted_segment(struct three_brokers *t)
+{
+    LOCAL_ARENA(arena);
+    char dir[128];
+    assert_true(brokers_segment(t, 1, "t", dir, sizeof dir));
+    *strrchr(dir, '/') = '\0';
+    brokers_kill(t, 1);
+    for (int offset = 0; offset <= RECORDS; offset += 5) {
+        FOR_EACH(kind, segment_file_kinds, segment_file_kind_count) {
+            if (offset == 5 || strcmp(kind->suffix, GAP_INDEX_SUFFIX) == 0) {
+                sim_disk_remove(brokers_get(t, 1)->node,
+                                arena_printf(&arena, "%s/%020d%s", dir, offset, kind->suffix));
+            }
+        }
+    }
+    brokers_start(t, 1);
+}
+
+/* Release 0.10.0 led such a partition with 15 of its 20 records, and with a full ISR. */
+static void test_unexplained_gap_waits_for_a_silent_replica(void **state)
+{
+    (void)state;
+    struct three_brokers *t = create_compacted_topic(THREE_BROKERS, 2);
+    brokers_stop(t, 2);
+    lose_compacted_segment(t);
+    brokers_run(t, 60000);
+    assert_int_equal(log_damage_count(replica_log(brokers_replica(t, 1, "t"))), 1);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    brokers_run(t, 15000);
+    brokers_stop(t, 2);
+    brokers_await_isr(t, 1, "t", 1);
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+    three_brokers_free(t);
+}
+
+/* A directory from Kafka has such gaps, and must open without an operator. */
+static void test_sole_replica_takes_unexplained_gap_for_compaction(void **state)
+{
+    (void)state;
+    struct three_brokers *t = create_compacted_topic(ONE_BROKER, 1);
+    lose_compacted_segment(t);
+    brokers_run(t, 15000);
+    assert_int_equal(log_damage_count(replica_log(brokers_replica(t, 1, "t"))), 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS - 5);
+    three_brokers_free(t);
+}
+
 static void test_follower_restarts_during_copy(void **state)
 {
     (void)state;
@@ -1020,6 +1088,8 @@ int main(void)
         cmocka_unit_test(test_complete_replica_takes_over),
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
+        cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
+        cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),

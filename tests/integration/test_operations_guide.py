@@ -198,6 +198,24 @@ class Guide(unittest.TestCase):
         self.step(RECOVER, 5, first)
         self.restart_and_verify({'early': 4, 'late': 3})
 
+    def test_recovery_after_the_controllers_ran_without_their_disks(self):
+        first, second, third, broker = self.nodes
+        self.configure(static=True)
+        self.cluster.start()
+        self.cluster.command('topic', 'create', 'orders', '1', '4')
+        self.produce('orders', b'before\n')
+        self.lose_nodes([first, second, third])
+        for node in first, second, third:
+            node.start(wait=False)
+        self.cluster.until('the empty nodes have formed a quorum', lambda: self.cluster.console('quorum'))
+        self.cluster.command('topic', 'create', 'other', '1', '1')
+        shutil.rmtree(Path(self.cluster.root, 'survivors'))
+        self.lose_nodes([second, third])
+        self.configure()
+        self.assertIn('different metadata histories', self.step(RECOVER, 5, first, status=3))
+        shutil.move(Path(first.data, METADATA), self.cluster.root)
+        self.assertIn('with the metadata of node 4', self.step(RECOVER, 4, first))
+
     @pytest.mark.long
     @pytest.mark.manual
     def test_replacing_one_of_two_disks(self):
