@@ -135,8 +135,7 @@ static void compare_histories(struct recovery *r)
             REJECT(r,
                    "%s and %s have different metadata histories, because some controllers have run "
                    "without their disks or from old copies. Move " QUORUM_TOPIC "-0 out of each "
-                   "directory that those controllers have written, and add its node to --lost "
-                   "unless it is this node",
+                   "directory that those controllers have written, and add its node to --lost",
                    other->dir, last->dir);
         }
     }

@@ -525,6 +525,7 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
     slow_syncs(3, sync_ms);
     AWAIT(isr_count(0) == BROKERS, 5000);
     run(500);
+    produce(0, 1, 100); /* A log's first commit after a start takes an extra sync. */
     for (int i = 0; i < 10; i++) {
         assert_int_equal(produce_within(0, within_ms), KAFKA_NONE);
     }

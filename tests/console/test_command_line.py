@@ -105,7 +105,8 @@ class CommandLine(unittest.TestCase):
         listed = self.barnabas('broker describe-config 1 --format csv')
         unlisted = ['%s=%s' % setting for setting in dynamic if setting[0] + ',' not in listed]
         self.assertIn('network.threads.min.load.percent=80', unlisted)
-        self.assertIn('Only barnabasd has', self.barnabas('cluster alter-config %s --dry-run' % ' '.join(unlisted)))
+        for first in range(0, len(unlisted), 16):  # A command has at most 23 words.
+            self.assertIn('Only barnabasd has', self.barnabas('cluster alter-config %s --dry-run' % ' '.join(unlisted[first:first + 16])))
 
     def test_csv_has_the_json_names(self):
         self.assertIn(',progress,', self.barnabas('group describe billing --format csv'))

@@ -214,7 +214,7 @@ class Guide(unittest.TestCase):
         self.configure()
         self.assertIn('different metadata histories', self.step(RECOVER, 5, first, status=3))
         shutil.move(Path(first.data, METADATA), self.cluster.root)
-        self.assertIn('with the metadata of node 4', self.step(RECOVER, 4, first))
+        self.assertIn('with the metadata of node 4', self.step(RECOVER, 4, first, {'2,3': '1,2,3'}))
 
     @pytest.mark.long
     @pytest.mark.manual

@@ -20,6 +20,14 @@ def growing_pauses():
     return itertools.chain([0.03, 0.05, 0.05, 0.1, 0.1], itertools.repeat(0.2))
 
 
+def is_running(pid):
+    try:
+        with open('/proc/%s/stat' % pid) as stat:
+            return stat.read().rpartition(') ')[2][:1] != 'Z'
+    except OSError:
+        return False
+
+
 class Terminal:
     def __init__(self, command, columns=100, rows=30):
         self.socket = 'barnabas-%d-%d' % (os.getpid(), next(NUMBERS))
@@ -66,5 +74,10 @@ class Terminal:
             time.sleep(next(pauses))
 
     def close(self):
+        """Waits a moment for the console to end, because it writes its state on the way out."""
         resources.unregister(self)
+        pid = self.tmux('display', '-p', '-t', 'test', '#{pane_pid}', check=False).strip()
         self.tmux('kill-server', check=False)
+        deadline = time.monotonic() + 5
+        while pid and is_running(pid) and time.monotonic() < deadline:
+            time.sleep(0.01)
