@@ -1,9 +1,9 @@
 """Upgrades a three-node cluster, one node at a time, from an older barnabasd to this build, and goes back.
 
 The cluster uses TLS, SCRAM, ACLs and a quota. Two idempotent producers, a transactional producer and a group of two
-consumers run throughout. The test upgrades, stores state that the older program does not know, goes back, and upgrades again.
-It then raises the feature levels and restarts every node once more. Each record
-must be stored and consumed once, and the users, ACLs, quotas and the offsets of an idle group must be kept.
+consumers run throughout. Both programs store rows. The test upgrades, goes back, upgrades again, and lets the controller
+convert the rows. It then raises the feature levels and restarts every node once more. Each record
+must be stored and consumed once, and the users, ACLs, quotas, rows and the offsets of an idle group must be kept.
 """
 import json
 import os
@@ -66,13 +66,17 @@ class Upgrade(test_rolling_restart.Rolling):
             self.wait_more()
             print('node %d runs %s' % (broker.node_id, os.readlink('/proc/%d/exe' % broker.process.pid)), flush=True)
 
-    def store_new_state(self):
-        """Returns the policies."""
-        for command in ('healing pause', 'policy set team- partitions=1..4', 'topic create dropped 1 3', 'topic delete dropped --confirm dropped'):
-            self.servers.command(*command.split())
-        self.assertEqual(self.listing('topic', 'list-deleted'), [], 'an upgrade must not start to hold deleted topics')
-        self.servers.command('cluster', 'alter-config', 'deleted.topic.retention.ms=1d', 'self.healing.rebuild.mode=auto', '--confirm', 'cluster')
-        return self.listing('policy', 'list')
+    def store_rows(self, name):
+        for command in ('policy set {0}- partitions=1..4', 'topic create {0} 1 3', 'topic delete {0} --confirm {0}', 'user block {0} --confirm {0}'):
+            self.servers.command(*command.format(name).split())
+
+    def rows(self):
+        """Leaves out the fields that change with time."""
+        return (self.listing('policy', 'list'), sorted(topic['topic'] for topic in self.listing('topic', 'list-deleted')),
+                self.listing('user', 'list-blocked'))
+
+    def delay_conversion(self, delay):
+        self.servers.command('cluster', 'alter-config', 'metadata.upgrade.delay.ms=' + delay, '--confirm', 'cluster')
 
     def lower_features(self):
         return [feature for feature in self.listing('cluster', 'list-features')
@@ -93,13 +97,19 @@ class Upgrade(test_rolling_restart.Rolling):
         self.wait_more()
         self.pass_note(b'before\n')
         security = self.security()
+        self.store_rows('first')
         self.restart_each_node(THIS_BUILD)
-        policies = self.store_new_state()
+        self.delay_conversion('1d')
+        self.store_rows('second')
+        rows = self.rows()
+        self.assertEqual(rows[1], ['first', 'second'])
         self.restart_each_node(self.software)
+        self.assertEqual(self.rows(), rows)
         self.assertEqual(self.security(), security)
         self.pass_note(b'back\n')
         self.restart_each_node(THIS_BUILD)
-        self.assertEqual(self.listing('policy', 'list'), policies)
+        self.delay_conversion('0')
+        self.servers.until('the rows are converted', lambda: any('converting the stored' in broker.log() for broker in self.servers.brokers))
         levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
         if levels:
             self.servers.command('cluster', 'upgrade-feature', *levels, '--confirm', 'cluster')
@@ -107,6 +117,8 @@ class Upgrade(test_rolling_restart.Rolling):
         self.restart_each_node(THIS_BUILD)
         self.assertEqual(self.lower_features(), [])
         self.assertEqual(self.security(), security)
+        self.assertEqual(self.rows(), rows)
+        self.servers.command('topic', 'undelete', 'first')
         self.pass_note(b'after\n')
         self.check_transactions()
         consumed, stored, _ = self.verify()

@@ -15,8 +15,8 @@ def tools():
 
 @pytest.fixture(params=[pytest.param('kafka', marks=pytest.mark.interop), pytest.param('older_release', marks=pytest.mark.upgrade)])
 def other_software(request):
-    """The software that a cluster goes back to."""
-    return Kafka(defaults=()) if request.param == 'kafka' else older_release()
+    """The software that a cluster goes back to. Release 0.9.0, like Kafka, has no stored tables."""
+    return Kafka(defaults=()) if request.param == 'kafka' else older_release('62735d98')
 
 
 @pytest.fixture(scope='module')
