@@ -275,6 +275,11 @@ bool log_last_stable_known(const struct log *log)
     return log->producers_loaded && !log->producers->damage.lacks_snapshot;
 }
 
+bool log_knows_transactions(const struct log *log)
+{
+    return log->producers_loaded && !log->producers->damage.found;
+}
+
 size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx)

@@ -117,13 +117,14 @@ static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset UN
 }
 
 /* A transaction that has ended was committed, unless the log has its abort marker. That proves
- * nothing if the marker may have been deleted or compacted away. */
+ * nothing if the marker may have been deleted or compacted away, or if damage hides the batches. */
 static void find_outcomes(struct description *description)
 {
     const struct log *log = description->partition->log;
     struct open_transactions *open = &description->at_end;
     int64_t stable_offset = log_last_stable_offset(log, log_end(log));
-    if (open->count == 0 || open->offset < MAX(log_local_start(log), log_mapped_offset(log))) {
+    if (open->count == 0 || !log_knows_transactions(log) ||
+        open->offset < MAX(log_local_start(log), log_mapped_offset(log))) {
         return;
     }
     FOR_EACH_MUTABLE(transaction, open->items, open->count) {

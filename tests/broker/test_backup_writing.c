@@ -169,13 +169,18 @@ static void a_segment_costs_one_put_and_an_idle_partition_none(void **state)
     assert_int_equal(after.calls[SIM_STORE_LIST], before.calls[SIM_STORE_LIST]);
 }
 
+static void remove_descriptions(void)
+{
+    for (const char *key; (key = tiered_find_object(t, BACKUP_FOLDER, "")) != NULL;) {
+        sim_store_remove(t->sim, arena_strdup(&arena, key));
+    }
+}
+
 /* The store then looks as it does after an upgrade. */
 static void restart_without_descriptions(void)
 {
     brokers_stop(t, 1);
-    for (const char *key; (key = tiered_find_object(t, BACKUP_FOLDER, "")) != NULL;) {
-        sim_store_remove(t->sim, arena_strdup(&arena, key));
-    }
+    remove_descriptions();
     brokers_start(t, 1);
     brokers_run(t, 5000);
 }
@@ -203,6 +208,42 @@ static void open_transactions_have_their_outcome_also_after_an_upgrade(void **st
             restart_without_descriptions();
         }
     }
+    arena_free(&f.arena);
+}
+
+/* The leader's producer state lacks the aborted transaction, which does not make it committed. */
+static void a_damaged_transaction_has_no_outcome(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    configure("local.retention.bytes", "1000000");
+    brokers_create_topic(t, "__transaction_state");
+    struct txn_fixture f = {.cluster = t, .timeout_ms = 60000};
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    log_roll(leader()->log);
+    assert_int_equal(end_txn(&f, 3, 0, false), KAFKA_NONE);
+    brokers_run(t, 3000);
+    char path[128];
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_kill(t, 1);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    assert_true(sim_disk_flip(node, path, BATCH_HEADER_BYTES - 9, 0x40));
+    *strrchr(path, '/') = '\0';
+    static const char *const derived[] = {"1.snapshot", "2.snapshot", "1.txnindex", "1.txnsum"};
+    FOR_EACH(name, derived, ARRAY_LENGTH(derived)) {
+        sim_disk_remove(node, arena_printf(&arena, "%s/%019d%s", path, 0, *name));
+    }
+    remove_descriptions();
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                         .key_part = ".log",
+                                                         .error = ERR_UNREACHABLE});
+    brokers_start(t, 1);
+    brokers_run(t, 20000);
+    assert_int_equal(described()->open_transactions.count, 1);
+    assert_int_equal(described()->open_transactions.items->outcome, BACKUP_OUTCOME_UNKNOWN);
     arena_free(&f.arena);
 }
 
@@ -839,6 +880,7 @@ int main(void)
         cmocka_unit_test_teardown(a_segment_costs_one_put_and_an_idle_partition_none, end_cluster),
         cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
                                   end_cluster),
+        cmocka_unit_test_teardown(a_damaged_transaction_has_no_outcome, end_cluster),
         cmocka_unit_test_teardown(described_segments_are_kept_for_a_limited_time, end_cluster),
         cmocka_unit_test_teardown(the_target_is_met_across_a_failover, end_cluster),
         cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),

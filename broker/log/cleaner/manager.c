@@ -64,8 +64,7 @@ static double dirty_ratio(const struct cleanable_range *d)
 static bool may_be_cleaned(const struct log *log)
 {
     return log->config->compacted && arbiter_admits(log, ACCESS_COMPACT, NULL) &&
-           log->producers_loaded && !log->producers->damage.found &&
-           env_now_ms(log->env) >= log->removal.delayed_until_ms &&
+           log_knows_transactions(log) && env_now_ms(log->env) >= log->removal.delayed_until_ms &&
            log->activity->retention.checkpoint == 0 && !env_clock_is_unchecked(log->env);
 }
 
