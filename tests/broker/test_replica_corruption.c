@@ -973,6 +973,24 @@ static void test_sole_replica_takes_unexplained_gap_for_compaction(void **state)
     three_brokers_free(t);
 }
 
+/* The copy that replaces a removed one must survive a power failure. */
+static void test_new_copy_of_meta_properties_is_durable(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    brokers_stop(t, 1);
+    sim_disk_remove(node, "/data/b/meta.properties.tmp");
+    brokers_start(t, 1);
+    sim_node_crash(node, SIM_POWER_CUT);
+    RELEASE_AND_NULL(broker_free, brokers_get(t, 1)->broker);
+    assert_true(sim_disk_flip(node, "/data/b/meta.properties", 35, 0x40));
+    brokers_start(t, 1);
+    assert_false(brokers_get(t, 1)->stopped);
+    assert_true(brokers_get(t, 1)->broker->found[1].formatted);
+    three_brokers_free(t);
+}
+
 static void test_follower_restarts_during_copy(void **state)
 {
     (void)state;
@@ -1090,6 +1108,7 @@ int main(void)
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
         cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),
+        cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),

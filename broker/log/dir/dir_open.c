@@ -430,6 +430,15 @@ static enum err accept_edited_meta(struct open_task *t, struct env_fs *fs,
     return e;
 }
 
+/* Nothing else could restore the directory's identity, so this copy is synced. */
+static enum err copy_meta(struct open_task *t, struct env_fs *fs)
+{
+    AUTO_FREE char *path = path_join(t->task.path, DIR_META_FILE);
+    enum err e = checked_file_put_copy(fs, path, &t->content, true, &t->task.text);
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 /* A directory without meta.properties is unformatted even if the copy remains, because operators
  * remove the file for that purpose. */
 static enum err read_meta(struct open_task *t, struct env_fs *fs)
@@ -450,7 +459,8 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
         return ERR_CORRUPT;
     }
     t->found.formatted = true;
-    return repair_checked(t, fs, DIR_META_FILE, state);
+    return state == CHECKED_UNVERIFIED ? copy_meta(t, fs)
+                                       : repair_checked(t, fs, DIR_META_FILE, state);
 }
 
 static void open_run(struct task *task, struct env_fs *fs)
