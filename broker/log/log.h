@@ -482,6 +482,12 @@ void log_dir_remove_remnants(struct log_dir *dir, const struct uuid *topic_id, i
                              bool keep_data);
 /* Returns true while a crash could undo the removal of a remnant or of a cancelled copy. */
 bool log_dir_is_removing_remnants(const struct log_dir *dir);
+/* Returns true if the partition had committed records in this log directory, but its directory was
+ * missing at startup, and the name has not been used since. The topic ID is not known. */
+bool log_dir_is_missing_partition(const struct log_dir *dir, const char *topic, int32_t partition);
+/* Forgets the missing partitions for which `is_awaited` returns false. */
+typedef bool log_awaited_fn(void *ctx, const char *topic, int32_t partition);
+void log_dir_prune_missing(struct log_dir *dir, log_awaited_fn *is_awaited, void *ctx);
 /* Deletes the remnants of all partitions for which `is_hosted` returns false. */
 void log_dir_prune_remnants(struct log_dir *dir,
                             bool (*is_hosted)(void *ctx, const struct uuid *topic_id,

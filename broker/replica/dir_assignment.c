@@ -170,6 +170,10 @@ static bool is_relied_upon(const struct replica *replica, const struct image_par
     return !new &&replica_is_candidate(replica, partition);
 }
 
+static const char missing_reason[] =
+    "the partition's directory is missing and no other replica is known to have all its records; "
+    "restore the files and restart, or accept data loss with an unclean leader election";
+
 /* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */
 static struct log_dir *choose_dir(const struct replica *replica,
                                   const struct image_partition *partition, bool allow_empty,
@@ -213,13 +217,23 @@ static struct log_dir *choose_dir(const struct replica *replica,
         return NULL;
     }
     if (lost && relied) {
-        *reason = "the partition's directory is missing and no other replica is known to have all "
-                  "its records; restore the files and restart, or accept data loss with an unclean "
-                  "leader election";
+        *reason = missing_reason;
         return NULL;
     }
     *reason = "every log directory is offline";
     return preferred_dir_or(replica, least_loaded_dir(manager));
+}
+
+/* With other replicas, an empty leader first compares its log with theirs (leader_recovery.c). */
+static bool is_only_copy_missing(const struct replica *replica,
+                                 const struct image_partition *partition, const struct log_dir *dir)
+{
+    const struct log_dir *assigned = online_by_id(replica->manager, &replica->assigned_dir);
+    return partition->replicas.count == 1 && is_relied_upon(replica, partition) &&
+           assigned != NULL &&
+           log_dir_is_missing_partition(assigned, replica->topic, replica->key.partition) &&
+           !log_dir_has_partition(dir, replica->topic, replica->key.partition,
+                                  &replica->key.topic_id);
 }
 
 static void stay_offline(struct replica *replica, const char *reason)
@@ -251,6 +265,10 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
     const char *reason = NULL;
     ASSERT(replica->log == NULL);
     struct log_dir *dir = choose_dir(replica, partition, allow_empty, &reason);
+    if (dir != NULL && !allow_empty && is_only_copy_missing(replica, partition, dir)) {
+        dir = NULL;
+        reason = missing_reason;
+    }
     if (dir == NULL) {
         stay_offline(replica, reason);
         dir_assignment_update(replica);
@@ -585,6 +603,15 @@ static bool is_hosted(void *ctx, const struct uuid *topic_id, int32_t partition)
     return replicas_find(ctx, topic_id, partition) != NULL;
 }
 
+static bool is_offline(void *ctx, const char *topic_name, int32_t partition)
+{
+    struct replica_manager *manager = ctx;
+    const struct image_topic *topic = image_topic_by_name(manager->image, topic_name);
+    const struct replica *replica =
+        topic != NULL ? replicas_find(manager, &topic->id, partition) : NULL;
+    return replica != NULL && replica->dir == NULL;
+}
+
 void replicas_rename_strays(struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
@@ -592,6 +619,7 @@ void replicas_rename_strays(struct replica_manager *manager)
             log_dir_each_unopened(manager->dirs[i], on_stray,
                                   &(struct stray_search){manager, manager->dirs[i]});
             log_dir_prune_remnants(manager->dirs[i], is_hosted, manager);
+            log_dir_prune_missing(manager->dirs[i], is_offline, manager);
         }
     }
 }

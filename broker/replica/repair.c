@@ -5,8 +5,8 @@
  * the range from another replica, the leader first, and the log puts the batches in place.
  *
  * The request is a Fetch from Kafka's debugging consumer, which any replica serves. Its private tag
- * makes barnabasd serve the whole log, and report where its own damage ends. For a tiered topic,
- * remote storage is the last source, because the other replicas may have deleted their segments.
+ * makes barnabasd serve the whole log, and report where its own damage ends. For a tiered or
+ * backed-up topic, remote storage is the last source.
  *
  * Failure modes: if no replica has the first batch of a range, the attempt continues after the
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
@@ -455,13 +455,20 @@ static enum err read_remote_batches(struct repair *repair, struct remote_read *r
                                     struct err_text *text)
 {
     const struct replica *replica = repair->replica;
-    if (replica->tiered == NULL) {
-        return ERR_FAIL(text, ERR_OUT_OF_RANGE, "the topic is no longer tiered");
+    if (replica->backup == NULL) {
+        return ERR_FAIL(text, ERR_OUT_OF_RANGE, "the topic no longer uses it");
     }
-    struct remote_range range = tiered_partition_range(replica->tiered);
+    struct remote_range range = tiered_partition_range(replica->backup);
     if (remote_log_find(range.log, range.lineage, read->offset, &range.end_offset) == NULL) {
         err_set(text, "no segment has the offset");
         return remote_log_is_loaded(range.log) ? ERR_OUT_OF_RANGE : ERR_BUSY;
+    }
+    if (replica->tiered == NULL &&
+        (log_configuration(replica->log)->compacted || log_mapped_offset(replica->log) > 0)) {
+        repair->is_stored_elsewhere = true;
+        return ERR_FAIL(text, ERR_OUT_OF_RANGE,
+                        "the backup has the offset, but it may be older than the last compaction; "
+                        "restore the topic under another name to read it");
     }
     read->limit_offset = range.end_offset;
     return remote_read(tier_reads(replica->manager->config.tier)->reader,
@@ -519,7 +526,7 @@ static void ask_next_source(struct repair *repair)
         return;
     }
     int32_t broker_id = next_source(repair);
-    if (broker_id < 0 && repair->replica->tiered != NULL && !repair->asked_remote) {
+    if (broker_id < 0 && repair->replica->backup != NULL && !repair->asked_remote) {
         repair->asked_remote = true;
         repair->remote_until_ms = env_now_ms(repair->replica->manager->env) + FETCH_TIMEOUT_MS;
         read_remote(repair);

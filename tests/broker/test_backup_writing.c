@@ -247,6 +247,41 @@ static void a_damaged_transaction_has_no_outcome(void **state)
     arena_free(&f.arena);
 }
 
+/* The log must not start after the segment, because its backup would follow. */
+static void lose_first_segment(const char *policy)
+{
+    char path[128];
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("min.compaction.lag.ms", "9000000000000");
+    for (int i = 0; i < 2; i++) {
+        brokers_produce(t, "t", 5);
+        brokers_run(t, 3 * TARGET_MS);
+    }
+    configure("cleanup.policy", policy);
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_stop(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node, path);
+    brokers_start(t, 1);
+    brokers_run(t, 30000);
+    assert_int_equal(described()->log_start_offset, 0);
+    assert_int_equal(described()->segments.items->start_offset, 0);
+}
+
+static void a_missing_segment_is_repaired_from_the_backup(void **state)
+{
+    (void)state;
+    lose_first_segment("delete");
+    assert_int_equal(brokers_read(t, 1, "t", 0), 10);
+}
+
+static void a_missing_compacted_segment_stays_in_the_backup(void **state)
+{
+    (void)state;
+    lose_first_segment("compact");
+    assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_CORRUPT_MESSAGE);
+}
+
 static void described_segments_are_kept_for_a_limited_time(void **state)
 {
     (void)state;
@@ -880,6 +915,8 @@ int main(void)
         cmocka_unit_test_teardown(a_segment_costs_one_put_and_an_idle_partition_none, end_cluster),
         cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
                                   end_cluster),
+        cmocka_unit_test_teardown(a_missing_segment_is_repaired_from_the_backup, end_cluster),
+        cmocka_unit_test_teardown(a_missing_compacted_segment_stays_in_the_backup, end_cluster),
         cmocka_unit_test_teardown(a_damaged_transaction_has_no_outcome, end_cluster),
         cmocka_unit_test_teardown(described_segments_are_kept_for_a_limited_time, end_cluster),
         cmocka_unit_test_teardown(the_target_is_met_across_a_failover, end_cluster),

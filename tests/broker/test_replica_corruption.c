@@ -529,6 +529,47 @@ static void test_only_replica_unreadable(void **state)
     three_brokers_free(t);
 }
 
+/* Release 0.10.0 led such a partition with an empty log. */
+static void test_only_replica_loses_directory(void **state)
+{
+    (void)state;
+    for (int is_restored = 0; is_restored < 2; is_restored++) {
+        struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+        struct sim_node *node = brokers_get(t, 1)->node;
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", RECORDS);
+        brokers_stop(t, 1);
+        sim_disk_rename(node, "/data/b/t-0", "/t-0");
+        /* The first start ends before the controller has heard of the loss. */
+        brokers_start_async(t, 1);
+        while (sim_disk_exists(node, "/data/b/.kafka_cleanshutdown")) {
+            brokers_run(t, 1);
+        }
+        brokers_run(t, 20);
+        for (int starts = 0; starts < 2; starts++) {
+            brokers_kill(t, 1);
+            brokers_start(t, 1);
+            brokers_run(t, CHECKPOINT_MS);
+            assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+            assert_false(sim_disk_exists(node, "/data/b/t-0"));
+        }
+        if (is_restored) {
+            brokers_stop(t, 1);
+            sim_disk_rename(node, "/t-0", "/data/b/t-0");
+            brokers_start(t, 1);
+        } else {
+            assert_int_equal(brokers_elect_unclean(t, 1, "t"), KAFKA_NONE);
+        }
+        brokers_await_leader(t, 1, "t", true);
+        brokers_run(t, 2000);
+        brokers_produce(t, "t", 1);
+        brokers_cycle_power(t);
+        brokers_await_leader(t, 1, "t", true);
+        assert_int_equal(brokers_read(t, 1, "t", 0), is_restored ? RECORDS + 1 : 1);
+        three_brokers_free(t);
+    }
+}
+
 /* An unclean election of the only, corrupt replica starts an empty log and keeps the old files in a
  * -stray directory. */
 static void test_unclean_election_resets_log(void **state)
@@ -973,6 +1014,42 @@ static void test_sole_replica_takes_unexplained_gap_for_compaction(void **state)
     three_brokers_free(t);
 }
 
+static void add_unless_records(void *ctx, const char *path, UNUSED const uint8_t *data,
+                               UNUSED size_t size)
+{
+    if (strstr(path, "00000000000000000000.") != NULL || strstr(path, "checkpoint") != NULL ||
+        strstr(path, "/.") != NULL) {
+        bytes_append(ctx, path, strlen(path) + 1);
+    }
+}
+
+/* The leader has lost its first segment, and every file that shows where the log began. */
+static void test_unknown_start_is_not_adopted_by_followers(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    LOCAL_BYTES(paths);
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 5);
+    log_roll(replica_log(brokers_replica(t, 1, "t")));
+    brokers_produce(t, "t", RECORDS - 5);
+    brokers_stop(t, 1);
+    sim_disk_walk(node, "/data/b", add_unless_records, &paths);
+    for (size_t at = 0; at < paths.size; at += strlen((char *)paths.data + at) + 1) {
+        sim_disk_remove(node, (char *)paths.data + at);
+    }
+    brokers_start(t, 1);
+    brokers_await_isr(t, 1, "t", 2);
+    brokers_run(t, 2000);
+    brokers_stop(t, 2);
+    brokers_await_isr(t, 1, "t", 1);
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+    three_brokers_free(t);
+}
+
 /* The copy that replaces a removed one must survive a power failure. */
 static void test_new_copy_of_meta_properties_is_durable(void **state)
 {
@@ -1095,6 +1172,7 @@ int main(void)
         cmocka_unit_test(test_only_replica_damaged),
         cmocka_unit_test(test_follower_makes_leader_recheck),
         cmocka_unit_test(test_only_replica_unreadable),
+        cmocka_unit_test(test_only_replica_loses_directory),
         cmocka_unit_test(test_unclean_election_resets_log),
         cmocka_unit_test(test_unclean_election_on_full_disk),
         cmocka_unit_test(test_last_isr_member_corrupt),
@@ -1108,6 +1186,7 @@ int main(void)
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
         cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),
+        cmocka_unit_test(test_unknown_start_is_not_adopted_by_followers),
         cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),

@@ -193,6 +193,7 @@ class Restore(unittest.TestCase):
         self.assertEqual(self.nodes[0].stop(), 0)
         self.start(self.nodes[2])
         self.cluster.bootstrap = self.nodes[2].address
+        wait_for('the partition has no leader', lambda: self.state()[0][0] == -1)
         self.cluster.command('partition', 'elect-unclean', TOPIC + '-0', '--confirm', TOPIC + '-0')
         self.write(b'other')
         self.start(*self.nodes[:2])

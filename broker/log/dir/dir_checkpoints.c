@@ -6,6 +6,7 @@
  * is truncated below them. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/dir/missing_logs.h"
 #include "broker/log/log_internal.h"
 
 struct checkpoint_task {
@@ -83,6 +84,9 @@ void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint li
 {
     refresh_active_entries(dir);
     dir->checkpoints.changed_mask &= ~mask;
+    if (mask & CHECKPOINT_HIGH_WATERMARK) {
+        missing_logs_checkpoint(dir, &lists[0]);
+    }
     for (size_t k = 0; k < dir->stored_count; k++) {
         struct dir_entry *entry = dir->stored[k];
         if (!entry->on_disk) {

@@ -1,6 +1,7 @@
 /* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/dir/dir_commits.h"
+#include "broker/log/dir/missing_logs.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 
@@ -154,6 +155,7 @@ void log_dir_free(struct log_dir *dir)
     env_post_cancel(dir->env, &dir->close.post);
     dir_drop_deletions(dir);
     remnants_free(&dir->remnants);
+    missing_logs_free(dir);
     held_logs_free(dir);
     env_tasks_free(&dir->tasks);
     scrubber_free(dir);

@@ -6,6 +6,7 @@
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/durability_marker.h"
+#include "broker/log/dir/missing_logs.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/files/small_files.h"
@@ -519,6 +520,38 @@ static void apply_checkpoint(struct log_dir *dir, const struct checkpoint *from,
     }
 }
 
+static bool was_being_deleted(const struct open_task *t, const struct dir_entry *entry)
+{
+    size_t length = strlen(entry->name);
+    FOR_EACH(path, t->deletions, t->deletion_count) {
+        const char *name = strrchr(*path, '/') + 1;
+        if (strncmp(name, entry->name, length) == 0 && name[length] == '.') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The partition is checkpointed but has no directory. Unless it was being moved, it was deleted
+ * just before a crash or by hand, so acknowledged records may be missing. */
+static void note_absence(struct log_dir *dir, struct open_task *t, const struct dir_entry *entry)
+{
+    if (entry->high_watermark <= 0 ||
+        remnants_contain(&dir->remnants, entry->topic, entry->partition) ||
+        held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
+        return;
+    }
+    t->found.intact_broker_epoch = -1;
+    env_warn(dir->env,
+             "%s/%s is missing, although it had records up to offset %lld. Unless the replica was "
+             "deleted or moved, it copies what the other replicas have. If there are none, the "
+             "partition stays offline",
+             dir->path, entry->name, (long long)entry->high_watermark - 1);
+    if (!was_being_deleted(t, entry)) {
+        missing_logs_add(dir, entry);
+    }
+}
+
 static void add_entries(struct log_dir *dir, struct open_task *t)
 {
     for (size_t i = 0; i < t->entry_count; i++) {
@@ -547,18 +580,7 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
     bool all_present = true;
     HASH_FOREACH(entry, dir->entries) {
         if (!entry->on_disk) {
-            /* The partition is checkpointed but has no directory. Unless it was being moved, it was
-             * deleted just before a crash or by hand, so acknowledged records may be missing. */
-            bool moved = remnants_contain(&dir->remnants, entry->topic, entry->partition);
-            if (entry->high_watermark > 0 && !moved &&
-                !held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
-                t->found.intact_broker_epoch = -1;
-                env_warn(dir->env,
-                         "%s/%s is missing, although it had records up to offset %lld. Unless "
-                         "the replica was deleted or moved, it starts empty and copies what the "
-                         "other replicas have",
-                         dir->path, entry->name, (long long)entry->high_watermark - 1);
-            }
+            note_absence(dir, t, entry);
             dir_entry_drop(dir, entry);
             all_present = false;
         }

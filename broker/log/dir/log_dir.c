@@ -2,6 +2,7 @@
  * formatted. */
 #include "broker/log/dir/log_dir.h"
 
+#include "broker/log/dir/missing_logs.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
@@ -33,6 +34,9 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
     ASSERT(length > 0 && (size_t)length < sizeof name);
     struct dir_entry *entry = HASH_GET(dir->entries, name, strlen(name));
     if (entry == NULL) {
+        if (missing_logs_remove(dir, name)) {
+            dir_purge_checkpoints(dir);
+        }
         entry = mem_zalloc(sizeof *entry + (size_t)length + 1);
         memcpy(entry->name, name, (size_t)length + 1);
         entry->topic = intern_string(&dir->shared, topic);
@@ -179,6 +183,13 @@ void log_dir_each_unopened(const struct log_dir *dir,
         if (entry->log == NULL && entry->on_disk && !entry->renaming) {
             each(ctx, entry->topic, entry->partition, &entry->topic_id);
         }
+    }
+}
+
+void log_dir_prune_missing(struct log_dir *dir, log_awaited_fn *is_awaited, void *ctx)
+{
+    if (missing_logs_prune(dir, is_awaited, ctx)) {
+        dir_purge_checkpoints(dir);
     }
 }
 

@@ -239,9 +239,10 @@ struct log_dir {
     size_t stored_count;
     size_t stored_capacity;
     struct list tasks;
-    struct list remnants;  /* directories left by moves (move_remnants.c) */
-    int remnant_removals;  /* the jobs that are renaming one */
-    struct list deletions; /* files waiting for file.delete.delay.ms */
+    struct missing_log *missing; /* a hash table (missing_logs.c) */
+    struct list remnants;        /* directories left by moves (move_remnants.c) */
+    int remnant_removals;        /* the jobs that are renaming one */
+    struct list deletions;       /* files waiting for file.delete.delay.ms */
     struct env_queue *checkpoint_queue;
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
 

@@ -237,6 +237,20 @@ static bool applies_without_marker(const struct journal_replay *replay,
             !has_later_segment(entries, fs, log_path) && continues_segment(entries, fs, file));
 }
 
+/* Retention deletes a segment only after a later one has begun. */
+static bool may_have_expired(const struct journal_replay *replay, struct segment_entries entries,
+                             struct env_fs *fs)
+{
+    struct offset_list bases = {0};
+    AUTO_FREE char *path = path_join(replay->dir_path, entries.first->partition);
+    (void)segment_list_offsets(fs, path, SEGMENT_RECORDS, &bases, NULL); /* Then none is known. */
+    bool has_later = ARRAY_ANY(base, bases.items, bases.count, *base > entries.first->base_offset);
+    mem_free(bases.items);
+    return has_later;
+}
+
+/* Returns ERR_STALE if the entries do not apply to the log, and ERR_NOT_FOUND if their segment is
+ * missing. */
 static enum err replay_segment(struct journal_replay *replay, const struct commit_points *points,
                                struct segment_entries entries, struct env_fs *fs,
                                struct err_text *text)
@@ -252,19 +266,10 @@ static enum err replay_segment(struct journal_replay *replay, const struct commi
         e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
     }
     mem_free(path);
-    if (e == ERR_NOT_FOUND) {
-        return ERR_NONE; /* Retention has deleted the segment, or else recovery reports the loss. */
-    }
     if (e == ERR_NONE) {
         e = write_entries(replay, entries, fs, file, text);
     }
-    if (e == ERR_STALE) {
-        if (replay->skipped_segments++ == 0) {
-            snprintf(replay->skipped_partition, LOG_NAME_MAX, "%s", first->partition);
-        }
-        e = ERR_NONE;
-    }
-    if (e == ERR_NONE && file != NULL && replay->lock == NULL) {
+    if (e == ERR_NONE && replay->lock == NULL) {
         e = segment_sync(fs, file, text);
     }
     env_file_unref(file);
@@ -286,13 +291,19 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
         while (entries.end < end && compare_segments(entries.first, entries.end) == 0) {
             entries.end++;
         }
-        size_t skipped = replay->skipped_segments;
         e = replay_segment(replay, &saved, entries, fs, text);
-        if (replay->skipped_segments == skipped) {
+        bool is_skipped =
+            e == ERR_STALE || (e == ERR_NOT_FOUND && !may_have_expired(replay, entries, fs));
+        if (is_skipped && replay->skipped_segments++ == 0) {
+            snprintf(replay->skipped_partition, LOG_NAME_MAX, "%s", entries.first->partition);
+        }
+        /* The commit point of a missing segment lets recovery report the loss. */
+        if (e != ERR_STALE) {
             const struct journal_entry *last = entries.end - 1;
             *MEM_PUSH(points.items, points.count, points.capacity) =
                 commit_point_of(last->partition, last->marker, last->end_offset, NULL);
         }
+        e = e == ERR_STALE || e == ERR_NOT_FOUND ? ERR_NONE : e;
     }
     /* The segments are synced first, because the journal's last commit may never have become
      * durable. */
@@ -403,7 +414,8 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
         logger_warn(logger,
                     "log directory %s: did not replay the write-ahead journal for %zu segment(s), "
                     "such as one of %s, because another broker has opened them since the crash, or "
-                    "their files were replaced. Records from the last seconds before the crash may "
+                    "their files were replaced or removed. Records from the last seconds before "
+                    "the crash may "
                     "be missing; they are copied from other replicas where those exist",
                     replay->dir_path, replay->skipped_segments, replay->skipped_partition);
     }

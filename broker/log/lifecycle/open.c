@@ -218,7 +218,7 @@ static void load_finished(struct task *task)
     if (load->opened.truncated_bytes > 0) {
         log_report(log, LOGGER_WARN,
                    "recovered %s: truncated %" PRId64
-                   " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
+                   " bytes that do not continue the log; it ends at offset %" PRId64 " (%" PRId64
                    " bytes were checked)",
                    log->name, load->opened.truncated_bytes, log->assigned,
                    load->opened.recovered_bytes);

@@ -301,6 +301,11 @@ static struct expected_start expect_start(const struct log_facts *facts)
     return (struct expected_start){points->start_offset, EVIDENCE_NONE};
 }
 
+static bool has_records(const struct log_facts *facts)
+{
+    return ARRAY_ANY(segment, facts->segments, facts->segment_count, segment->summary.size > 0);
+}
+
 /* Judges offsets before the first segment that nothing shows to have been deleted. */
 static struct log_range judge_missing_start(const struct log_facts *facts, struct log_range range,
                                             enum range_evidence evidence)
@@ -313,11 +318,13 @@ static struct log_range judge_missing_start(const struct log_facts *facts, struc
                       facts->checkpoints.commit.end_offset > range.first_offset;
     /* An index is written after the sync of its segment, and deleted before such a restart. */
     bool has_index = has_offset_in(&facts->files.indexes, 0, range.next_offset);
+    bool can_repair = facts->traits.keeps_damage;
     if (evidence == EVIDENCE_NONE || !(was_synced || has_index)) {
-        return with_verdict(range, RANGE_UNKNOWN, EVIDENCE_NONE, ACTION_REPORT);
+        /* The first segment would become the log start offset, which followers adopt. */
+        bool must_ask = can_repair && !facts->traits.is_tiered && has_records(facts);
+        return with_verdict(range, RANGE_UNKNOWN, EVIDENCE_NONE,
+                            must_ask ? ACTION_PLACEHOLDER : ACTION_REPORT);
     }
-    bool can_repair =
-        facts->traits.keeps_damage && range.next_offset - range.first_offset <= INT32_MAX;
     return with_verdict(range, RANGE_LOST, was_synced ? evidence : EVIDENCE_INDEX,
                         can_repair ? ACTION_PLACEHOLDER : ACTION_REPORT);
 }
@@ -342,6 +349,13 @@ static void judge_start(const struct log_facts *facts, int64_t next_offset, stru
         missing.first_offset = before.next_offset = start_offset;
     }
     add_range(plan, removed(before, expected.evidence));
+    /* A placeholder is one segment, whose offsets have 31 bits. */
+    if (missing.action == ACTION_PLACEHOLDER && next_offset - missing.first_offset > INT32_MAX) {
+        struct log_range excess = missing;
+        excess.next_offset = missing.first_offset = next_offset - INT32_MAX;
+        excess.action = ACTION_REPORT;
+        add_range(plan, excess);
+    }
     add_range(plan, missing);
 }
 
@@ -377,8 +391,8 @@ static void judge_empty_log(const struct log_facts *facts, struct log_plan *plan
     }
     judge_start(facts, all.next_offset, plan);
     bool has_epochs = facts->epoch_file.epochs.count > 0 || facts->checkpoints.commit.epoch_end > 0;
-    if (judge_find(plan, ACTION_PLACEHOLDER) == NULL || !has_epochs ||
-        facts->files.indexes.count > 2) {
+    if (judge_find(plan, ACTION_PLACEHOLDER) == NULL || judge_find(plan, ACTION_REPORT) != NULL ||
+        !has_epochs || facts->files.indexes.count > 2) {
         plan->count = 0;
         add_range(plan, with_verdict(all, RANGE_LOST, evidence_of_sync(facts, all.first_offset),
                                      ACTION_REFUSE));

@@ -31,7 +31,7 @@ static enum err write_placeholder(struct load *load, struct env_fs *fs,
     struct err_text *text = &load->task.text;
     const struct segment_facts *before = range->segment;
     AUTO_FREE char *path = segment_path(load->task.path, range->first_offset, ".log");
-    ASSERT(range->verdict == RANGE_LOST);
+    ASSERT(range->verdict == RANGE_LOST || (range->verdict == RANGE_UNKNOWN && before == NULL));
     ASSERT(before == NULL || before->summary.base_offset < range->first_offset ||
            before->file_size == 0);
     RETURN_IF_ERROR(remove_snapshots_above(load, fs, range->first_offset));

@@ -128,7 +128,8 @@ static void on_file(void *ctx, const char *path, const uint8_t *data, size_t siz
         check_segment(scan, strtoll(name, NULL, 10), data, size);
     } else if (strstr(name, ".deleted") == NULL && strstr(name, ".cleaned") == NULL &&
                strcmp(dot, ".index") != 0 && strcmp(dot, ".timeindex") != 0 &&
-               strcmp(dot, ".snapshot") != 0 && strstr(name, "partition.metadata") != name &&
+               strcmp(dot, ".snapshot") != 0 && strcmp(dot, ".discarded") != 0 &&
+               strstr(name, "partition.metadata") != name &&
                strstr(name, "leader-epoch-checkpoint") != name &&
                strcmp(name, ".barnabas-compaction") != 0) {
         fail_msg("unexpected file in the partition directory: %s", path);

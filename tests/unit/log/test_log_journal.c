@@ -259,6 +259,18 @@ static struct log_fixture *lose_records_and_marker(uint64_t seed)
     return fx;
 }
 
+static void test_journal_of_missing_segment_is_set_aside(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(6);
+    lose_five_records(fx);
+    sim_disk_remove(fx->node, PARTITION "/00000000000000000000.log");
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    assert_int_equal(set_aside_journals(fx), 1);
+    fixture_free(fx);
+}
+
 /* In Apache Kafka, files named *.deleted are garbage, so a cleanup job may remove them. */
 static void test_replay_after_cleanup_job(void **state)
 {
@@ -676,6 +688,7 @@ int main(void)
         cmocka_unit_test(test_clean_close_leaves_no_trace),
         cmocka_unit_test(test_truncated_records_do_not_return),
         cmocka_unit_test(test_replay_survives_power_loss),
+        cmocka_unit_test(test_journal_of_missing_segment_is_set_aside),
         cmocka_unit_test(test_replay_after_cleanup_job),
         cmocka_unit_test(test_no_replay_after_another_broker),
         cmocka_unit_test(test_commit_on_full_disk_has_commit_point),

@@ -2,6 +2,8 @@
  * sources, for each way in which one log can lose records. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #include <cmocka.h>
 

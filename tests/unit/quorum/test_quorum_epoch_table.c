@@ -1,6 +1,8 @@
 /* Compares every pair of short metadata logs by epoch tables (broker/quorum/epoch_table.h). */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #include <cmocka.h>
 
