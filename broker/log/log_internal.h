@@ -204,7 +204,7 @@ struct log {
     int64_t start;         /* log start offset */
     int64_t durable_start; /* see log_durable_start */
     int64_t local_start;   /* local log start offset; it equals `start` unless the log is tiered */
-    int64_t saved_local_start; /* the offset in LOCAL_START_FILE, or -1 */
+    int64_t saved_local_start; /* the base offset in LOCAL_START_FILE, or -1 */
     int64_t assigned;          /* end offset including queued batches */
     int64_t written;           /* log end offset */
     int64_t durable;           /* end offset of the synced batches */

@@ -1,6 +1,7 @@
-/* The file in which a tiered log records the base offset of its first segment. It tells lost
- * segments from local retention while the remote log metadata is unavailable. Kafka and release
- * 0.9.0 do not keep it up to date, so its suffix makes them remove it. Worker threads only. */
+/* The file in which a tiered log records where its local part and the whole log begin. The former
+ * tells lost segments from local retention while the remote log metadata is unavailable. The latter
+ * explains the segments that retention deletes when the disk has no room for a checkpoint. Kafka
+ * does not keep the file up to date, so its suffix makes Kafka remove it. Worker threads only. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -9,8 +10,15 @@ struct env_fs;
 
 #define LOCAL_START_FILE ".barnabas-local-start.deleted"
 
-/* Returns the recorded offset, or -1 if the file is missing, unreadable or damaged. */
-int64_t local_start_file_read(struct env_fs *fs, const char *log_path);
-/* Durably records *offset. If the disk is full, it removes the file and sets *offset to -1. */
-enum err local_start_file_write(struct env_fs *fs, const char *log_path, int64_t *offset,
+struct saved_start {
+    int64_t base_offset;      /* Of the first segment. */
+    int64_t log_start_offset; /* A lower bound, which does not exceed base_offset. */
+};
+
+/* An offset is -1 if the file is missing, unreadable or damaged. Release 0.10.0 saves no log start
+ * offset. */
+struct saved_start local_start_file_read(struct env_fs *fs, const char *log_path);
+/* Durably records *start. If the disk is too full even to overwrite the file, this removes it and
+ * sets start->base_offset to -1. */
+enum err local_start_file_write(struct env_fs *fs, const char *log_path, struct saved_start *start,
                                 struct err_text *text);

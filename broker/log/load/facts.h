@@ -54,7 +54,7 @@ struct log_files {
     struct name_list leftovers; /* temporary files */
     bool has_set_aside;
     bool has_removal_file;
-    int64_t local_start; /* the content of LOCAL_START_FILE, or -1 */
+    int64_t local_start; /* the base offset in LOCAL_START_FILE, or -1 */
     uint64_t name_checksum;
 };
 

@@ -92,8 +92,11 @@ enum err survey_files(const struct survey *survey, struct log_facts *facts)
     struct file_listing listing = {.files = &facts->files, .marker_name = strrchr(marker, '/') + 1};
     enum err e = env_fs_list(survey->fs, survey->path, on_name, &listing, survey->text);
     facts->files.is_missing = e == ERR_NOT_FOUND;
-    facts->files.local_start =
-        listing.has_local_start ? local_start_file_read(survey->fs, survey->path) : -1;
+    struct saved_start saved = listing.has_local_start
+                                   ? local_start_file_read(survey->fs, survey->path)
+                                   : (struct saved_start){-1, -1};
+    facts->files.local_start = saved.base_offset;
+    points->start_offset = MAX(points->start_offset, saved.log_start_offset);
     if (!listing.has_marker) {
         points->commit = (struct commit_point){0};
     }

@@ -12,6 +12,7 @@ struct restore_task {
     struct task task;
     int64_t offset;
     struct bytes snapshot;
+    struct saved_start start;
 };
 
 int64_t log_first_base_offset(const struct log *log)
@@ -158,13 +159,14 @@ bool log_is_restoring_first_segments(const struct log *log)
 static void save_start_run(struct task *task, struct env_fs *fs)
 {
     struct restore_task *t = CONTAINER_OF(task, struct restore_task, task);
-    task->error = local_start_file_write(fs, task->path, &t->offset, &task->text);
+    task->error = local_start_file_write(fs, task->path, &t->start, &task->text);
 }
 
 static void save_start_finished(struct task *task)
 {
     if (!task_handle_write_error(task, "save the local log start offset of")) {
-        task->log->saved_local_start = CONTAINER_OF(task, struct restore_task, task)->offset;
+        task->log->saved_local_start =
+            CONTAINER_OF(task, struct restore_task, task)->start.base_offset;
     }
 }
 
@@ -175,7 +177,8 @@ void log_save_local_start(struct log *log)
         log->segments[0]->exists && !log->dir->space.full &&
         arbiter_admits(log, ACCESS_START, NULL)) {
         struct restore_task *t = task_new(sizeof *t, log->dir, log, &ops);
-        t->offset = log_first_base_offset(log);
+        int64_t base_offset = log_first_base_offset(log);
+        t->start = (struct saved_start){base_offset, MIN(log->start, base_offset)};
         arbiter_submit(&t->task, ACCESS_START, NULL, log_queue(log, LOG_QUEUE_BULK));
     }
 }

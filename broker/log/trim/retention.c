@@ -18,7 +18,7 @@ struct drop_task {
     bool creates_next; /* That segment has no file yet. */
     bool tiered;
     int64_t replay_start;
-    int64_t saved_start;
+    struct saved_start saved_start; /* for LOCAL_START_FILE; its base offset is -1 without one */
     bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
 };
 
@@ -95,8 +95,7 @@ static void drop_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && t->tiered) {
         e = save_first_snapshot(t, fs);
     }
-    if (e == ERR_NONE && t->saved_start >= 0) {
-        t->saved_start = t->next_base;
+    if (e == ERR_NONE && t->saved_start.base_offset >= 0) {
         e = local_start_file_write(fs, task->path, &t->saved_start, &task->text);
     }
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
@@ -109,7 +108,7 @@ static void drop_finished(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     struct log *log = task->log;
-    log->saved_local_start = t->saved_start;
+    log->saved_local_start = t->saved_start.base_offset;
     if (task->error == ERR_NO_SPACE) {
         struct log_activity *activity = log_activate(log);
         activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
@@ -159,7 +158,7 @@ void retention_step(struct log *log)
     }
     /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
      * may have no space for the checkpoint, so delete first. After a crash, the log then starts at
-     * its first remaining record. */
+     * its first remaining record. A tiered log cannot, and relies on LOCAL_START_FILE. */
     bool checkpointed = log->dir->checkpoints.completed >= log->activity->retention.checkpoint;
     if (!checkpointed && !log->dir->space.full) {
         return;
@@ -183,7 +182,9 @@ void retention_step(struct log *log)
     task->next_base = log->segments[count]->base_offset;
     task->creates_next = !log->segments[count]->exists;
     task->replay_start = log_replay_start(log);
-    task->saved_start = log->saved_local_start;
+    bool saves_start = log->saved_local_start >= 0 || (log->config->tiered && !checkpointed);
+    task->saved_start =
+        (struct saved_start){saves_start ? task->next_base : -1, MIN(log->start, task->next_base)};
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
     task->bases = log_base_offsets(log, count);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
@@ -284,6 +285,82 @@ static void test_leader_epochs_are_saved_on_a_full_disk(void **state)
         retain(fx, END + 1);
     }
     assert_starts(fx, 0, END + 1);
+    fixture_free(fx);
+}
+
+/* No remote segment and no deletion record explains offsets that expired before their upload. A log
+ * that forgot its start offset would therefore report them as lost, and fail every read of them. */
+static void test_log_start_survives_deletion_on_a_full_disk(void **state)
+{
+    (void)state;
+    for (int keeps_remote = 0; keeps_remote < 2; keeps_remote++) {
+        struct log_fixture *fx = open_filled(8);
+        int64_t local_start = base_of(keeps_remote ? 3 : 2);
+        log_save_local_start(fx->log);
+        assert_true(fixture_run(fx, 1000));
+        sim_disk_fail(fx->node, 1U << SIM_WRITE, "checkpoint", 1, ERR_NO_SPACE, true);
+        sim_disk_limit(fx->node, sim_disk_used(fx->node));
+        log_advance_start(fx->log, base_of(2));
+        log_advance_local_start(fx->log, local_start);
+        assert_true(fixture_run(fx, 1000));
+        assert_false(sim_disk_exists(fx->node, file_of(base_of(1), ".log")));
+        fixture_crash(fx, SIM_POWER);
+        sim_disk_heal(fx->node);
+        sim_disk_limit(fx->node, INT32_MAX);
+        fixture_restart(fx);
+        assert_true(fixture_open(fx));
+        assert_starts(fx, base_of(2), local_start);
+        fixture_free(fx);
+    }
+}
+
+static void test_full_truncation_lowers_the_saved_log_start(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(8);
+    log_save_local_start(fx->log);
+    log_advance_start(fx->log, base_of(2));
+    assert_true(fixture_run(fx, 1000));
+    log_truncate_fully(fx->log, 1);
+    assert_true(fixture_run(fx, 1000));
+    reopen(fx);
+    assert_starts(fx, 1, 1);
+    fixture_free(fx);
+}
+
+/* Source: the file as release 0.10.0 writes it. */
+static void test_local_start_file_without_log_start(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(8);
+    const uint64_t words[] = {htobe64((uint64_t)base_of(2)), htobe64(~(uint64_t)base_of(2))};
+    retain(fx, base_of(2));
+    assert_true(fixture_close(fx));
+    sim_disk_put(fx->node, PARTITION "/.barnabas-local-start.deleted", words, sizeof words);
+    assert_true(fixture_open(fx));
+    assert_starts(fx, 0, base_of(2));
+    assert_int_equal(log_saved_local_start(fx->log), base_of(2));
+    fixture_free(fx);
+}
+
+/* A rebuild of the producer state removes an empty active segment. If retention has just passed the
+ * damaged segment before it, a crash leaves nothing but invalid bytes below the log start offset.
+ */
+static void test_log_opens_with_only_damage_below_its_start(void **state)
+{
+    static const uint8_t placeholder[BATCH_HEADER_BYTES];
+    (void)state;
+    struct log_fixture *fx = open_filled(9);
+    log_roll(fx->log);
+    log_advance_start(fx->log, END);
+    assert_true(fixture_run(fx, 70000));
+    fixture_crash(fx, SIM_POWER);
+    sim_disk_remove(fx->node, file_of(END, ".log"));
+    sim_disk_put(fx->node, file_of(0, ".log"), placeholder, sizeof placeholder);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_starts(fx, END, END);
+    assert_int_equal(log_end(fx->log), END);
     fixture_free(fx);
 }
 
@@ -729,6 +806,10 @@ int main(void)
         cmocka_unit_test(test_expired_active_segment_is_rolled),
         cmocka_unit_test(test_leader_epochs_are_saved_before_their_batches_are_deleted),
         cmocka_unit_test(test_leader_epochs_are_saved_on_a_full_disk),
+        cmocka_unit_test(test_log_start_survives_deletion_on_a_full_disk),
+        cmocka_unit_test(test_full_truncation_lowers_the_saved_log_start),
+        cmocka_unit_test(test_local_start_file_without_log_start),
+        cmocka_unit_test(test_log_opens_with_only_damage_below_its_start),
         cmocka_unit_test(test_total_retention_applies_while_copying_is_disabled),
         cmocka_unit_test(test_disabling_advances_the_log_start),
         cmocka_unit_test(test_log_start_that_kafka_did_not_checkpoint),
