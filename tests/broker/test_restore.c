@@ -285,6 +285,38 @@ static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
     assert_int_equal(read_from("v", 0), END);
 }
 
+/* Restored records are committed once the topic has opened, also if every replica forgets that. */
+static void a_take_over_needs_no_high_watermark(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(THREE_BROKERS);
+    struct uuid id = restore()->topic_id;
+    brokers_set_min_isr(f.cluster, "t", "3");
+    for (int32_t broker = THREE_BROKERS; broker > 0; broker--) {
+        brokers_kill(f.cluster, broker);
+        for (int i = 0; i < 4; i++) {
+            const char *path = arena_printf(&f.arena, "/data/%c/replication-offset-checkpoint%s",
+                                            "ab"[i / 2], i % 2 == 0 ? "" : ".tmp");
+            if (sim_disk_exists(brokers_get(f.cluster, broker)->node, path)) {
+                sim_disk_remove(brokers_get(f.cluster, broker)->node, path);
+            }
+        }
+    }
+    brokers_start_async(f.cluster, 1);
+    brokers_start(f.cluster, 2);
+    brokers_run(f.cluster, 60000);
+    take_over();
+    assert_int_equal(status_after(30000, id)->partitions.items->borrowed_segment_count, 0);
+    struct replica *leader = brokers_replica(f.cluster, brokers_leader(f.cluster, "t"), "t");
+    assert_int_equal(replica_high_watermark(leader), 0);
+    brokers_start(f.cluster, 3);
+    brokers_await_isr(f.cluster, 1, "t", THREE_BROKERS);
+    brokers_run(f.cluster, 2000);
+    fail_gets("old/");
+    assert_int_equal(read_from("t", 0), END);
+}
+
 static void a_download_survives_a_failover_while_clients_wait(void **state)
 {
     (void)state;
@@ -727,6 +759,7 @@ int main(void)
         RESTORE_TEST(restores_with_versioned_rows),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),
         RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
+        RESTORE_TEST(a_take_over_needs_no_high_watermark),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
         RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),

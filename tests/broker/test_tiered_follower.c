@@ -200,6 +200,13 @@ static void followers_recover_from_an_unclean_election(void **state)
     three_brokers_free(c.t);
 }
 
+static void remove_leader_epochs(const struct cluster *c, int32_t id)
+{
+    struct sim_node *node = brokers_get(c->t, id)->node;
+    sim_disk_remove(node, path_of(c, id, -1, EPOCH_CHECKPOINT_FILE));
+    sim_disk_remove(node, path_of(c, id, -1, EPOCH_CHECKPOINT_FILE ".tmp"));
+}
+
 static void lost_leader_epochs_are_recovered(void **state)
 {
     (void)state;
@@ -213,9 +220,7 @@ static void lost_leader_epochs_are_recovered(void **state)
             epochs[offset] = log_epoch_at(log_of(&c, 1), offset);
         }
         brokers_stop(c.t, 1);
-        sim_disk_remove(brokers_get(c.t, 1)->node, path_of(&c, 1, -1, EPOCH_CHECKPOINT_FILE));
-        sim_disk_remove(brokers_get(c.t, 1)->node,
-                        path_of(&c, 1, -1, EPOCH_CHECKPOINT_FILE ".tmp"));
+        remove_leader_epochs(&c, 1);
         brokers_start(c.t, 1);
         brokers_run(c.t, 3000);
     }
@@ -223,6 +228,63 @@ static void lost_leader_epochs_are_recovered(void **state)
     for (int64_t offset = 0; offset < RECORDS; offset++) {
         assert_int_equal(log_epoch_at(log_of(&c, 1), offset), epochs[offset]);
     }
+    assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+/* Without a local record, nothing shows that the leader's log equals those of its followers. */
+static void leader_without_epochs_or_local_records_loses_nothing(void **state)
+{
+    (void)state;
+    struct cluster c = start(7, true);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.ms", "1000");
+    brokers_produce(c.t, TOPIC, RECORDS);
+    tiered_await_local_start(c.t, c.leader, TOPIC, RECORDS);
+    brokers_run(c.t, 3000);
+    int32_t epoch = log_epoch_at(log_of(&c, c.leader), 0);
+    brokers_reassign(c.t, TOPIC, (int32_t[]){c.leader, c.follower}, 2);
+    brokers_stop(c.t, c.follower);
+    brokers_await_isr(c.t, c.leader, TOPIC, 1);
+    brokers_stop(c.t, c.leader);
+    remove_leader_epochs(&c, c.leader);
+    brokers_start_async(c.t, c.follower);
+    brokers_start(c.t, c.leader);
+    brokers_await_isr(c.t, c.leader, TOPIC, 2);
+    brokers_run(c.t, 5000);
+    assert_int_equal(brokers_leader(c.t, TOPIC), c.leader);
+    assert_int_equal(log_epoch_at(log_of(&c, c.leader), 0), epoch);
+    assert_int_equal(log_end(log_of(&c, c.follower)), RECORDS);
+    assert_int_equal(brokers_read(c.t, c.leader, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+/* The epochs cannot be recovered then, but the records must not be given up. */
+static void remote_records_outlast_lost_epochs_and_damaged_metadata(void **state)
+{
+    (void)state;
+    const char *const overrides[] = {"rlmm.config.remote.log.metadata.topic.num.partitions=1",
+                                     NULL};
+    struct cluster c = {tiered_brokers_new(7, ONE_BROKER, overrides), 1, 1};
+    struct sim_node *node = brokers_get(c.t, 1)->node;
+    char metadata[200];
+    (void)tiered_create_topic(c.t, TOPIC);
+    brokers_produce(c.t, TOPIC, RECORDS);
+    tiered_await_local_start(c.t, 1, TOPIC, TIERED);
+    brokers_run(c.t, 3000);
+    assert_true(brokers_segment(c.t, 1, "__remote_log_metadata", metadata, sizeof metadata));
+    brokers_stop(c.t, 1);
+    remove_leader_epochs(&c, 1);
+    sim_disk_remove(node, "/data/a/.barnabas-remote-metadata-0");
+    sim_disk_flip(node, metadata, 100, 0xff);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 60000);
+    assert_int_equal(log_epoch_at(log_of(&c, 1), 0), -1);
+    assert_int_equal(log_start(log_of(&c, 1)), 0);
+    assert_int_equal(tiered_object_count(c.t), 4 * OBJECTS_PER_SEGMENT);
+    brokers_kill(c.t, 1);
+    sim_disk_flip(node, metadata, 100, 0xff);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 10000);
     assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
     three_brokers_free(c.t);
 }
@@ -318,6 +380,8 @@ int main(void)
         cmocka_unit_test(follower_avoids_a_damaged_segment),
         cmocka_unit_test(followers_recover_from_an_unclean_election),
         cmocka_unit_test(lost_leader_epochs_are_recovered),
+        cmocka_unit_test(leader_without_epochs_or_local_records_loses_nothing),
+        cmocka_unit_test(remote_records_outlast_lost_epochs_and_damaged_metadata),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
         cmocka_unit_test(moved_log_keeps_its_remote_records),
         cmocka_unit_test(recovering_leader_is_not_sent_to_deleted_segments),

@@ -168,13 +168,22 @@ static void check_controller(struct election_checker *self, const struct server 
     self->unclean_counts[server->id - 1] = unclean_count(server);
 }
 
+/* A log that has lost its leader-epoch-checkpoint still has its remote records. The comparison
+ * resumes when it has recovered their epochs, which remote_segments.c demands. */
+static bool lacks_remote_epoch(const struct log *log, int64_t offset)
+{
+    return exempt(EXEMPT_UNKNOWN_REMOTE_EPOCH,
+                  offset < log_local_start(log) && log_epoch_at(log, offset) < 0);
+}
+
 /* Returns the length of the prefix that `log` shares with the committed log. */
 static int64_t held_end(const struct committed_log *committed, const struct log *log)
 {
     int64_t end = log_assigned_end(log);
     end = end < (int64_t)committed->count ? end : (int64_t)committed->count;
     while (end > log_start(log) && committed->epochs[end - 1] >= 0 &&
-           log_epoch_at(log, end - 1) != committed->epochs[end - 1]) {
+           log_epoch_at(log, end - 1) != committed->epochs[end - 1] &&
+           !lacks_remote_epoch(log, end - 1)) {
         end--;
     }
     return end;

@@ -144,7 +144,9 @@
     X(UNTRACKED_UPLOAD, SKIPPED,                                                                   \
       "The checker has no committed batches of topics that are deleted or elected uncleanly.")     \
     X(LOST_LEADER_EPOCHS, EXCUSED,                                                                 \
-      "A replica has 30 s to recover its lost leader epochs from the remote log metadata.")        \
+      "A replica has 30 s to recover lost leader epochs, unless their metadata is lost too.")      \
+    X(UNKNOWN_REMOTE_EPOCH, SKIPPED,                                                               \
+      "Remote records cannot be compared until their replica has recovered their leader epochs.")  \
     X(LOST_FIRST_LOCAL_SEGMENT, EXCUSED,                                                           \
       "A replica whose local segment was removed has to restore it only after the last fault.")    \
     X(REPLACED_UPLOADER, SKIPPED,                                                                  \

@@ -7,6 +7,7 @@
 #include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
 #include "broker/replica/read.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
@@ -191,6 +192,18 @@ static struct known_segment *segment_of_key(struct remote_history *history, cons
     return NULL;
 }
 
+/* The checkers ignore high watermarks while a restore is pending, and replicas may crash and forget
+ * theirs before the topic opens. The records that it opens with are committed nevertheless. */
+static int64_t restored_end(const struct simulation *run, const struct replica *replica)
+{
+    const struct image *image = checker_committed_image(run->checker);
+    LOCAL_ARENA(arena);
+    restored_partition row = restores_get_partition(image, replica_topic_id(replica),
+                                                    replica_partition(replica), &arena);
+    return row.is_done && !restores_is_pending(image, replica_topic_id(replica)) ? row.end_offset
+                                                                                 : 0;
+}
+
 static void check_upload(struct simulation *run, const struct server *server, const char *key)
 {
     const char *name = key + strlen(disaster_key_prefix(run));
@@ -214,7 +227,8 @@ static void check_upload(struct simulation *run, const struct server *server, co
     const struct replica *replica = server_find_replica(server, topic, slash[1] - '0');
     int64_t end_offset = batch_next_offset(&batch);
     if (replica != NULL && end_offset > replica_high_watermark(replica) &&
-        end_offset > checker_high_watermark(run->checker, tracked)) {
+        end_offset > checker_high_watermark(run->checker, tracked) &&
+        end_offset > restored_end(run, replica)) {
         report_violation(&run->status, "server %d uploaded %s, but offset %lld is not committed",
                          server->id, key, (long long)end_offset - 1);
     }
@@ -279,6 +293,26 @@ static bool reports_offset(const struct replica *replica, int64_t offset)
     return false;
 }
 
+/* Returns true if the replica's partition of the metadata topic has reported irreparable damage. */
+static bool has_lost_metadata(const struct simulation *run, const struct replica *replica)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
+    if (topic == NULL) {
+        return false;
+    }
+    int32_t home = remote_record_partition(replica_topic_id(replica), replica_partition(replica),
+                                           topic->partition_count);
+    int32_t id = topic->partitions[home]->leader;
+    const struct replica *source =
+        id > 0 ? server_find_replica(&run->servers[id - 1], topic->name, home) : NULL;
+    const struct log_damage *range = source != NULL && replica_log(source) != NULL
+                                         ? log_damage_from(replica_log(source), 0)
+                                         : NULL;
+    return (range != NULL && range->state == LOG_DAMAGE_NO_COPY) ||
+           lost_records_block_leader(run, source);
+}
+
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
                                     const struct replica *leader)
 {
@@ -293,16 +327,7 @@ bool remote_history_blocks_follower(const struct simulation *run, const struct r
         replica_highest_remote_offset(leader) <= last_remote) {
         return true;
     }
-    int32_t home = remote_record_partition(replica_topic_id(follower), replica_partition(follower),
-                                           topic->partition_count);
-    int32_t id = topic->partitions[home]->leader;
-    const struct replica *source =
-        id > 0 ? server_find_replica(&run->servers[id - 1], topic->name, home) : NULL;
-    const struct log_damage *range = source != NULL && replica_log(source) != NULL
-                                         ? log_damage_from(replica_log(source), 0)
-                                         : NULL;
-    return (range != NULL && range->state == LOG_DAMAGE_NO_COPY) ||
-           lost_records_block_leader(run, source);
+    return has_lost_metadata(run, follower);
 }
 
 static bool is_of_replica(const struct known_segment *segment, const struct replica *replica)
@@ -428,7 +453,8 @@ static void check_coverage(void *ctx, struct replica *replica)
     int64_t offset = remote_history_missing_offset(run, replica);
     if (offset >= 0 && log_epoch_at(log, offset) < 0 &&
         (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) &&
-        sim_now_us(run->sim) - run->tiering->remote->disturbed_us < EPOCH_RECOVERY_US) {
+        (sim_now_us(run->sim) - run->tiering->remote->disturbed_us < EPOCH_RECOVERY_US ||
+         has_lost_metadata(run, replica))) {
         exemption_count(EXEMPT_LOST_LEADER_EPOCHS);
         return; /* The replica has yet to recover its lost leader epochs from the remote metadata.
                  */
