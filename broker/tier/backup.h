@@ -84,8 +84,6 @@ void description_review(struct tiered_partition *partition);
 void description_dispatch(struct tier *tier);
 /* Frees the partition's description, if any, which no job may be using. */
 void description_free(struct tiered_partition *partition);
-/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
-struct description *description_of(const struct tiered_partition *partition);
 /* Fills the zeroed `out` from the producer snapshot at `offset`. Any thread. */
 void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
                                 struct open_transactions *out);

@@ -164,7 +164,7 @@ bool chain_must_mirror_log(const struct tiered_partition *partition)
     /* Old and new copies overlap. Without an overlap the copies fit together, and only a leader
      * that has seen tiering begin compares them with its segments, which differ between replicas.
      */
-    const struct description *leader = description_of(partition);
+    const struct description *leader = tiered_partition_description(partition);
     bool may_wait =
         leader != NULL ||
         (!log_disk_is_full(log) &&
@@ -251,7 +251,7 @@ bool chain_plan(struct description *description, struct chain *chain)
 
 bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment)
 {
-    const struct description *description = description_of(partition);
+    const struct description *description = tiered_partition_description(partition);
     if (description != NULL && segment->end_offset < log_start(partition->log) &&
         env_now_ms(partition->tier->env) - description->current_ms >= PROTECTION_MAX_MS) {
         return false;
@@ -264,7 +264,7 @@ bool chain_protects(const struct tiered_partition *partition, const struct remot
 bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment)
 {
-    const struct description *description = description_of(partition);
+    const struct description *description = tiered_partition_description(partition);
     if (!partition->mirrors_log || description == NULL) {
         return false;
     }

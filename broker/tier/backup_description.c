@@ -29,16 +29,6 @@ struct description_task {
     struct err_text text;
 };
 
-struct description *description_of(const struct tiered_partition *partition)
-{
-    struct description *description = partition->description;
-    if (description == NULL || description->is_retired) {
-        return NULL;
-    }
-    struct tiered_replica_state state = partition->ops->state(partition->replica);
-    return state.is_leader && state.leader_epoch == description->cursor.epoch ? description : NULL;
-}
-
 void description_free(struct tiered_partition *partition)
 {
     struct description *description = partition->description;
@@ -85,7 +75,7 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
                              int64_t clean_offset, const struct log_export *files,
                              struct open_transactions *open)
 {
-    struct description *description = description_of(partition);
+    struct description *description = tiered_partition_description(partition);
     if (description == NULL) {
         return;
     }
@@ -192,8 +182,8 @@ static enum description_step plan_step(struct description *description, struct c
     if (description->is_retired) {
         return description->is_to_be_deleted ? STEP_DELETE : STEP_NONE;
     }
-    if (description_of(partition) == NULL || !tiered_partition_may_delete(partition) ||
-        !log_last_stable_known(partition->log) ||
+    if (tiered_partition_description(partition) == NULL ||
+        !tiered_partition_may_delete(partition) || !log_last_stable_known(partition->log) ||
         image_partition_of(image, &partition->key.topic_id, partition->key.partition) == NULL) {
         return STEP_NONE;
     }
@@ -246,7 +236,7 @@ void description_review(struct tiered_partition *partition)
 void description_update_role(struct tiered_partition *partition)
 {
     struct description *description = partition->description;
-    if (description != NULL && description_of(partition) == NULL) {
+    if (description != NULL && tiered_partition_description(partition) == NULL) {
         description->is_retired = true;
         description->is_to_be_deleted &= partition->log == NULL;
         if (description->is_running || description->is_to_be_deleted) {

@@ -41,7 +41,7 @@ static void drop_arrival(struct exposure *exposure, int64_t offset)
 static void note_arrival(struct tiered_partition *partition, struct arrival arrival)
 {
     struct exposure *exposure = &partition->exposure;
-    if (description_of(partition) == NULL &&
+    if (tiered_partition_description(partition) == NULL &&
         arrival.offset < exposure->arrivals[exposure->count - 1].offset) {
         return; /* A follower may fetch the same records again after a truncation. */
     }
@@ -85,7 +85,7 @@ void backup_target_review(struct tiered_partition *partition)
 
 struct backup_status tiered_partition_backup(const struct tiered_partition *partition)
 {
-    const struct description *description = description_of(partition);
+    const struct description *description = tiered_partition_description(partition);
     struct env *env = partition->tier->env;
     bool is_written = description != NULL && description->is_written;
     struct backup_status status = {.end_offset = is_written ? description->stored.end_offset : -1,

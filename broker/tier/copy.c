@@ -398,7 +398,7 @@ static bool find_segment_to_replace(const struct tiered_partition *partition, in
     const struct remote_damage *damage = &partition->damage;
     int64_t now_ms = env_now_ms(partition->tier->env);
     if (damage->repair_offset < 0 ||
-        (now_ms < damage->repair_after_ms && !verification_is_discarding(partition)) ||
+        (now_ms < damage->repair_after_ms && !tiered_partition_is_discarding(partition)) ||
         !log_describe_segment(partition->log, damage->repair_offset, segment)) {
         return false;
     }
@@ -425,7 +425,9 @@ static bool find_due_segment(const struct tiered_partition *partition,
     int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
                                                  log_local_start(partition->log));
     if (partition->mirrors_log) {
-        from_offset = description_of(partition) != NULL ? partition->description->copy_offset : -1;
+        from_offset = tiered_partition_description(partition) != NULL
+                          ? partition->description->copy_offset
+                          : -1;
     }
     if (!tiered_partition_leads(partition) || from_offset < 0 ||
         !log_describe_segment(partition->log, from_offset, segment)) {

@@ -1,19 +1,6 @@
-/* The life cycle of a tiered partition, and its review, which starts the work that is due.
- *
- * Happy path: a replica first catches up with the remote log metadata, and a leader does so again
- * in each epoch. Every replica then deletes the local segments whose remote copies it has verified.
- * The leader also copies segments, advances the log start offset and deletes obsolete remote
- * segments.
- *
- * Failure modes: a review derives everything from the log and the replayed metadata, so work that
- * a failure, a crash or a leader change has interrupted is simply found again. */
-#include "broker/log/cleaner/removal.h"
+/* The table of tiered partitions, and the operations on one that every other file may use. */
 #include "broker/log/log.h"
-#include "broker/metadata/held_topics.h"
-#include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
-
-enum { BACKLOG_WARNING_MS = 600000 };
 
 _Static_assert(sizeof(struct tiered_key) == sizeof(struct uuid) + sizeof(int32_t),
                "a hash key must have no padding");
@@ -44,85 +31,6 @@ struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic
         HASH_ADD(hh, tier->by_key, key, sizeof tiered->key, tiered);
     }
     return tiered;
-}
-
-void tiered_partition_free(struct tiered_partition *partition)
-{
-    struct tier *tier = partition->tier;
-    ASSERT(partition->log == NULL);
-    copy_free(partition);
-    deletion_free(partition);
-    verification_free(partition);
-    description_free(partition);
-    HASH_DEL(tier->by_key, partition);
-    list_remove(&partition->review_node);
-    env_timer_cancel(tier->env, &partition->timer);
-    tier_reset_backoff(&partition->copy_backoff);
-    tier_reset_backoff(&partition->delete_backoff);
-    tier_reset_backoff(&partition->start.backoff);
-    remote_log_close(partition->remote);
-    mem_free(partition->unfinished);
-    mem_free(partition);
-}
-
-struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *topic,
-                                                 const struct uuid *topic_id, int32_t partition,
-                                                 struct log *log,
-                                                 const struct tiered_replica_ops *ops,
-                                                 void *replica)
-{
-    struct tiered_partition *tiered = tier_get_partition(tier, topic, topic_id, partition);
-    ASSERT(tiered->log == NULL);
-    tiered->log = log;
-    tiered->remote->may_borrow = restores_state(tier->config.image, topic_id) >= 0;
-    tiered->ops = ops;
-    tiered->replica = replica;
-    tiered->is_synced = false;
-    tiered->start.has_checked_segments = false;
-    tiered->start.has_checked_saved_start = false;
-    tiered->start.attached_ms = env_now_ms(tier->env);
-    tiered->synced_epoch = -1;
-    tiered->verified_end = -1;
-    backup_target_attach(tiered);
-    tiered->discard = (struct log_discard_wait){0};
-    tiered->overdue = (struct overdue_records){.attached_end = log_end(log)};
-    tiered->damage.repair_offset = -1;
-    tiered->backlog_since_ms = -1;
-    /* Tiering may just have been enabled again. The replica must not rely on segments whose
-     * deletion another broker has already sent. */
-    bool may_be_deleting = log_configuration(log)->remote_delete_on_disable;
-    tiered->settled_ms = may_be_deleting ? env_now_ms(tier->env) + TIER_TRANSIT_MS : 0;
-    tiered->sync_after_ms = 0;
-    tiered_partition_wake(tiered);
-    return tiered;
-}
-
-/* The partition of a held topic is kept, so that it remembers the removal until the purge. */
-static bool is_topic_held(const struct tiered_partition *partition)
-{
-    return held_topic_exists(partition->tier->config.image, &partition->key.topic_id);
-}
-
-void tiered_partition_detach(struct tiered_partition *partition)
-{
-    ASSERT(partition->log != NULL);
-    copy_cancel(partition);
-    verification_cancel(partition);
-    remote_request_cancel(&partition->sync);
-    tier_reset_backoff(&partition->copy_backoff);
-    log_delay_compaction(partition->log, 0);
-    partition->log = NULL;
-    partition->replica = NULL;
-    remote_damage_review(partition);
-    partition->saw_removal =
-        !partition->tier->was_image_replaced &&
-        (is_topic_held(partition) || retention_is_orphan(partition->tier, partition->remote));
-    if (partition->description != NULL) {
-        partition->description->is_retired = true;
-        partition->description->is_to_be_deleted =
-            partition->saw_removal && !is_topic_held(partition);
-    }
-    tiered_partition_wake(partition);
 }
 
 void tiered_partition_wake(struct tiered_partition *partition)
@@ -179,173 +87,33 @@ bool tiered_partition_may_delete(const struct tiered_partition *partition)
            partition->ops->state(partition->replica).has_session;
 }
 
-static void on_synced(struct remote_request *request, enum err error, const char *why)
+bool tiered_partition_is_discarding(const struct tiered_partition *partition)
 {
-    struct tiered_partition *partition = CONTAINER_OF(request, struct tiered_partition, sync);
-    if (error != ERR_NONE) {
-        struct err_text text;
-        err_set(&text, "cannot read the metadata of remote segments: %s", why);
-        tiered_partition_fail(partition, &partition->copy_backoff, &text);
-        return;
-    }
-    if (partition->settled_ms > partition->sync_after_ms && partition->remote->segment_count > 0) {
-        partition->sync_after_ms = partition->settled_ms;
-    } else {
-        partition->settled_ms = 0;
-        partition->is_synced = true;
-        partition->synced_epoch = partition->sync_epoch;
-    }
-    tiered_partition_wake(partition);
+    return env_now_ms(partition->tier->env) < partition->discard.until_ms;
 }
 
-static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
+struct description *tiered_partition_description(const struct tiered_partition *partition)
 {
-    int64_t due_ms = MAX(partition->sync_after_ms, partition->copy_backoff.due_ms);
-    if (due_ms > env_now_ms(partition->tier->env)) {
-        tiered_partition_wake_at(partition, due_ms);
-    } else if (partition->sync.wait == NULL) {
-        partition->sync_epoch = leader_epoch;
-        partition->sync.done = on_synced;
-        remote_log_sync(partition->remote, &partition->sync);
+    struct description *description = partition->description;
+    if (description == NULL || description->is_retired) {
+        return NULL;
     }
-}
-
-static void review_leader(struct tiered_partition *partition)
-{
-    bool may_delete = tiered_partition_may_delete(partition);
-    int64_t start_offset = may_delete && log_configuration(partition->log)->tiered
-                               ? retention_start_offset(partition)
-                               : -1;
-    if (start_offset > log_start(partition->log)) {
-        partition->ops->advance_start(partition->replica, start_offset);
-        retention_summarize(partition);
-    }
-    remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
-                                    log_local_start(partition->log));
-    description_review(partition);
-    copy_review(partition);
-    if (may_delete) {
-        deletion_review(partition);
-    }
-}
-
-/* Forgets the work of a leader. The leader that continues it reports its own failures. */
-static void review_follower(struct tiered_partition *partition)
-{
-    if (partition->was_leader) {
-        copy_cancel(partition);
-    }
-    tier_reset_backoff(&partition->delete_backoff);
-    partition->backlog_since_ms = -1;
-    partition->summary.obsolete_bytes = 0;
-    partition->summary.obsolete_segments = 0;
-}
-
-static void review_replica(struct tiered_partition *partition)
-{
     struct tiered_replica_state state = partition->ops->state(partition->replica);
-    if (!state.is_leader) {
-        review_follower(partition);
-    }
-    partition->was_leader = state.is_leader;
-    backup_target_review(partition);
-    bool is_tiered = log_configuration(partition->log)->tiered;
-    if (!partition->is_synced ||
-        (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
-        start_sync(partition, state.leader_epoch);
-    }
-    if (partition->is_synced && is_tiered) {
-        tier_recover_epochs(partition);
-        start_recovery_review(partition);
-    }
-    retention_summarize(partition);
-    partition->mirrors_log = chain_must_mirror_log(partition);
-    partition->was_untiered = !is_tiered || (partition->was_untiered && partition->mirrors_log);
-    if (tiered_partition_leads(partition)) {
-        review_leader(partition);
-    }
-    if (!is_tiered) { /* The log keeps all records, and the leader replaces damaged copies. */
-        verification_review(partition, 0);
-        return;
-    }
-    remote_damage_review(partition);
-    if (!state.is_leader && partition->is_synced) {
-        copy_review(partition);
-    }
-    /* The log also rolls its expired active segment, for which no metadata is needed. */
-    int64_t expired_end = log_apply_local_retention(
-        partition->log, partition->mirrors_log ? 0 : verification_end(partition));
-    verification_review(partition, partition->mirrors_log ? 0 : expired_end);
-    start_recovery_review_saved_start(partition);
+    return state.is_leader && state.leader_epoch == description->cursor.epoch ? description : NULL;
 }
 
-void tiered_partition_review(struct tiered_partition *partition)
+struct remote_location tier_locate(const struct remote_log *log,
+                                   const struct remote_segment *segment)
 {
-    description_update_role(partition);
-    if (partition->log != NULL) {
-        review_replica(partition);
-        struct tiered_partition_status status = tiered_partition_status(partition);
-        struct backup_status backup = tiered_partition_backup(partition);
-        int64_t reported[] = {status.is_known,         status.remote_end_offset,
-                              status.remote_bytes,     status.copy_lag_bytes,
-                              status.delete_lag_bytes, status.failure.since_ms,
-                              backup.end_offset,       backup.is_exposed};
-        _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
-        if (memcmp(reported, partition->reported, sizeof reported) != 0) {
-            memcpy(partition->reported, reported, sizeof reported);
-            partition->ops->status_changed(partition->replica);
-        }
-    } else if (retention_owns_orphan(partition)) {
-        deletion_review(partition);
-    } else if (!is_topic_held(partition) && partition->copy == NULL &&
-               partition->deletion == NULL && partition->description == NULL &&
-               partition->verification == NULL && !partition->start.is_running) {
-        tiered_partition_free(partition);
+    struct remote_location location = {.topic = log->topic,
+                                       .topic_id = log->topic_id,
+                                       .partition = log->partition,
+                                       .may_borrow = log->may_borrow,
+                                       .segment_id = segment->id,
+                                       .start_offset = segment->start_offset};
+    if (segment->custom_metadata.size > 0) {
+        location.custom_metadata.data = segment->custom_metadata.data;
+        location.custom_metadata.size = (size_t)segment->custom_metadata.size;
     }
-}
-
-static struct tier_failure failure_of(const struct tiered_partition *partition)
-{
-    if (partition->start.backoff.message != NULL) {
-        return tier_failure_of(&partition->start.backoff);
-    }
-    if (partition->copy_backoff.message != NULL) {
-        return tier_failure_of(&partition->copy_backoff);
-    }
-    if (partition->description != NULL && partition->description->backoff.message != NULL) {
-        return tier_failure_of(&partition->description->backoff);
-    }
-    if (partition->backlog_since_ms != -1 &&
-        env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {
-        return (struct tier_failure){
-            partition->backlog_since_ms,
-            "segments have waited over 10 minutes to be copied; check the speed of the object "
-            "store, remote.log.manager.copy.max.bytes.per.second and "
-            "remote.log.manager.copier.thread.pool.size"};
-    }
-    return tier_failure_of(&partition->delete_backoff);
-}
-
-struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition)
-{
-    const struct remote_summary *summary = &partition->summary;
-    struct tiered_partition_status status = {.remote_end_offset = -1,
-                                             .failure = failure_of(partition)};
-    if (!partition->is_synced || !remote_log_is_loaded(partition->remote)) {
-        return status;
-    }
-    status.is_known = true;
-    status.remote_end_offset = summary->end_offset;
-    status.remote_bytes = summary->bytes;
-    status.remote_segments = summary->segments;
-    status.delete_lag_bytes = summary->obsolete_bytes;
-    status.delete_lag_segments = summary->obsolete_segments;
-    struct log_segment_info next;
-    if (log_describe_segment(partition->log, summary->covered_end, &next)) {
-        status.local_only_bytes = next.bytes + next.later_bytes;
-        status.copy_lag_bytes =
-            next.later_segments > 0 ? status.local_only_bytes - next.active_bytes : 0;
-        status.copy_lag_segments = next.later_segments;
-    }
-    return status;
+    return location;
 }

@@ -195,7 +195,7 @@ void remote_damage_review(struct tiered_partition *partition)
         partition->damage.repair_after_ms = env_now_ms(tier->env) + intervals * interval_ms;
     }
     partition->damage.repair_offset = count > lost ? ranges[lost].first_offset : -1;
-    if (count > lost && verification_is_discarding(partition)) {
+    if (count > lost && tiered_partition_is_discarding(partition)) {
         partition->damage.repair_offset = first_exportable_offset(partition);
     }
     set_ranges(partition, ranges, count);

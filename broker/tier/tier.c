@@ -29,60 +29,6 @@ static const struct settings *settings_of(const struct tier *tier)
     return tier->config.settings->values;
 }
 
-void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task)
-{
-    struct env_queue *queue = env_queue_open(tier->env, worker);
-    env_job_submit(tier->env, queue, &task->job);
-    env_queue_close(tier->env, queue);
-}
-
-void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message)
-{
-    const struct settings *values = settings_of(tier);
-    int64_t now_ms = env_now_ms(tier->env);
-    int64_t max_ms = settings_long(values, "remote.log.manager.task.retry.backoff.max.ms");
-    int64_t delay_ms = env_deadline_ms(backoff->delay_ms, backoff->delay_ms);
-    if (backoff->message == NULL) {
-        backoff->since_ms = now_ms;
-        delay_ms = settings_long(values, "remote.log.manager.task.retry.backoff.ms");
-    }
-    backoff->delay_ms = delay_ms < max_ms ? delay_ms : max_ms;
-    double jitter = settings_double(values, "remote.log.manager.task.retry.jitter") *
-                    (double)(env_random(tier->env) % 1000) / 1000;
-    backoff->due_ms =
-        env_deadline_ms(now_ms, backoff->delay_ms - (int64_t)(jitter * (double)backoff->delay_ms));
-    mem_free(backoff->message);
-    backoff->message = mem_strdup(message);
-}
-
-void tier_reset_backoff(struct backoff *backoff)
-{
-    mem_free(backoff->message);
-    *backoff = (struct backoff){0};
-}
-
-struct tier_failure tier_failure_of(const struct backoff *backoff)
-{
-    return (struct tier_failure){backoff->message != NULL ? backoff->since_ms : -1,
-                                 backoff->message};
-}
-
-struct remote_location tier_locate(const struct remote_log *log,
-                                   const struct remote_segment *segment)
-{
-    struct remote_location location = {.topic = log->topic,
-                                       .topic_id = log->topic_id,
-                                       .partition = log->partition,
-                                       .may_borrow = log->may_borrow,
-                                       .segment_id = segment->id,
-                                       .start_offset = segment->start_offset};
-    if (segment->custom_metadata.size > 0) {
-        location.custom_metadata.data = segment->custom_metadata.data;
-        location.custom_metadata.size = (size_t)segment->custom_metadata.size;
-    }
-    return location;
-}
-
 struct check_task {
     struct env_task task;
     struct tier *tier;
@@ -143,15 +89,6 @@ static void start_check(struct env_timer *timer)
              tier->config.cluster_id, tier->config.settings->node_id);
     tier->check.is_running = true;
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
-}
-
-void tier_note_store_error(struct tier *tier)
-{
-    if (!tier->is_stopping && !tier->check.is_running && !env_timer_armed(&tier->check.timer)) {
-        env_timer_after(
-            tier->env, &tier->check.timer,
-            settings_long(settings_of(tier), "remote.log.manager.task.retry.backoff.ms"));
-    }
 }
 
 static void sweep_log(struct tier *tier, const struct remote_log *log)

@@ -272,7 +272,7 @@ struct tier {
                      (tiered)->key.partition, "%s-%d: " format, (tiered)->remote->topic,           \
                      (tiered)->key.partition, __VA_ARGS__)
 
-/* tier.c */
+/* jobs.c */
 /* Runs a task of tier->tasks on a queue of its own. */
 void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task);
 /* Reports a failed call to the object store, which is then checked until it works. */
@@ -281,9 +281,6 @@ void tier_note_store_error(struct tier *tier);
 void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message);
 void tier_reset_backoff(struct backoff *backoff);
 struct tier_failure tier_failure_of(const struct backoff *backoff);
-/* The result borrows from both arguments. */
-struct remote_location tier_locate(const struct remote_log *log,
-                                   const struct remote_segment *segment);
 
 /* partition.c */
 struct tiered_partition *tier_find_partition(const struct tier *tier, const struct uuid *topic_id,
@@ -291,8 +288,6 @@ struct tiered_partition *tier_find_partition(const struct tier *tier, const stru
 /* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
 struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
                                             const struct uuid *topic_id, int32_t partition);
-/* Starts the work that is due. May free the partition. */
-void tiered_partition_review(struct tiered_partition *partition);
 /* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review
  * asks again. */
 void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms);
@@ -304,9 +299,20 @@ bool tiered_partition_leads(const struct tiered_partition *partition);
 /* Returns true if the replica also has a session with the controller. Without one, an unclean
  * election may have replaced it, and its retention settings may be outdated. */
 bool tiered_partition_may_delete(const struct tiered_partition *partition);
-void tiered_partition_free(struct tiered_partition *partition);
 /* Requires a replica. The result is valid until its log changes. */
 struct remote_lineage tier_lineage(const struct tiered_partition *partition);
+/* Returns true while a follower waits for verification_may_discard(). */
+bool tiered_partition_is_discarding(const struct tiered_partition *partition);
+/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
+struct description *tiered_partition_description(const struct tiered_partition *partition);
+/* The result borrows from both arguments. */
+struct remote_location tier_locate(const struct remote_log *log,
+                                   const struct remote_segment *segment);
+
+/* review.c */
+/* Starts the work that is due. May free the partition. */
+void tiered_partition_review(struct tiered_partition *partition);
+void tiered_partition_free(struct tiered_partition *partition);
 
 /* copy.c */
 /* Queues a copy of the leader's next segment, or of one that a follower must replace, if that is
@@ -451,7 +457,6 @@ int64_t verification_end(const struct tiered_partition *partition);
  * record. Otherwise checks and copies run, for as long as the call is repeated every second.
  * Segments that local damage makes impossible to export are exempt. */
 bool verification_may_discard(struct tiered_partition *partition);
-bool verification_is_discarding(const struct tiered_partition *partition);
 /* Reports whether the local segment at `base_offset` could be exported for a copy. */
 void verification_note_export(struct tiered_partition *partition, int64_t base_offset,
                               bool succeeded);

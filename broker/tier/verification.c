@@ -65,11 +65,6 @@ struct tier_failure verification_failure(const struct tier *tier)
                      &CONTAINER_OF(failed->next, struct verification, failure_node)->backoff);
 }
 
-bool verification_is_discarding(const struct tiered_partition *partition)
-{
-    return env_now_ms(partition->tier->env) < partition->discard.until_ms;
-}
-
 static int64_t checked_end(const struct tiered_partition *partition)
 {
     const struct verification *pending = partition->verification;
@@ -132,7 +127,7 @@ static bool guards_last_copy(const struct verification *verification)
     const struct tiered_partition *partition = verification->partition;
     return verification->permits_deletion &&
            partition->verified_end >= partition->overdue.confirmed_end &&
-           (verification_is_discarding(partition) ||
+           (tiered_partition_is_discarding(partition) ||
             partition->verified_end < partition->overdue.end_offset);
 }
 
@@ -165,7 +160,7 @@ void verification_note_export(struct tiered_partition *partition, int64_t base_o
     struct log_discard_wait *discard = &partition->discard;
     int64_t now_ms = env_now_ms(partition->tier->env);
     struct log_segment_info local;
-    if (succeeded || !verification_is_discarding(partition) ||
+    if (succeeded || !tiered_partition_is_discarding(partition) ||
         log_damage_count(partition->log) == 0) {
         discard->export_deadline_ms = 0;
     } else if (discard->export_deadline_ms == 0 || discard->failed_offset != base_offset) {
@@ -202,7 +197,7 @@ bool verification_may_discard(struct tiered_partition *partition)
         log_configuration(log)->remote_copy_disabled) {
         return true; /* The follower could not make a copy. */
     }
-    if (!verification_is_discarding(partition)) {
+    if (!tiered_partition_is_discarding(partition)) {
         partition->discard = (struct log_discard_wait){0};
         tiered_partition_wake(partition);
     }
@@ -217,7 +212,7 @@ static const struct remote_segment *segment_to_verify(const struct tiered_partit
                                                       int64_t expired_end)
 {
     int64_t offset = checked_end(partition);
-    if (verification_is_discarding(partition)) {
+    if (tiered_partition_is_discarding(partition)) {
         return segment_before_discard(partition);
     }
     struct log_segment_info local;
@@ -278,7 +273,7 @@ static bool queue_check(struct tiered_partition *partition, const struct remote_
     }
     partition->verified_end = checked_end(partition);
     if (permits_deletion &&
-        verification_is_discarding(partition)) { /* The segments before it have expired. */
+        tiered_partition_is_discarding(partition)) { /* The segments before it have expired. */
         partition->verified_end = MAX(partition->verified_end, segment->start_offset);
     }
     mem_free(verification->segment);
