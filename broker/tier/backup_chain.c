@@ -179,8 +179,8 @@ bool chain_must_mirror_log(const struct tiered_partition *partition)
             continue;
         }
         if (segment->start_offset < previous_end ||
-            (leader != NULL && partition->was_untiered && log_find_segment(log, end - 1, &local) &&
-             !has_same_extent(leader, segment, &local))) {
+            (leader != NULL && tier_mode_began_untiered(partition->reviewed_mode) &&
+             log_find_segment(log, end - 1, &local) && !has_same_extent(leader, segment, &local))) {
             return true;
         }
         previous_end = end;
@@ -237,7 +237,7 @@ bool chain_plan(struct description *description, struct chain *chain)
     const struct tiered_partition *partition = description->partition;
     int64_t offset = log_start(partition->log);
     *chain = (struct chain){.start_offset = offset, .end_offset = offset};
-    if (partition->mirrors_log) {
+    if (tier_mode_mirrors_log(partition->mode)) {
         return plan_mirror(description, chain);
     }
     /* A gap that the next copy will fill ends the chain. A restore reports any other. */
@@ -265,7 +265,7 @@ bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment)
 {
     const struct description *description = tiered_partition_description(partition);
-    if (!partition->mirrors_log || description == NULL) {
+    if (!tier_mode_mirrors_log(partition->mode) || description == NULL) {
         return false;
     }
     struct log_segment_info local;

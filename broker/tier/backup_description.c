@@ -202,7 +202,7 @@ static enum description_step plan_step(struct description *description, struct c
             "lost. Restore the topic under another name, or delete those records");
         return STEP_NONE;
     }
-    if (description->is_loaded || (!partition->mirrors_log && !has_loss)) {
+    if (description->is_loaded || (!tier_mode_mirrors_log(partition->mode) && !has_loss)) {
         if (!chain_plan(description, chain)) {
             return STEP_NONE;
         }
@@ -458,11 +458,12 @@ static void start_step(struct description *description)
         return;
     }
     struct description_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+    enum tier_mode mode = description->partition->mode;
     task->description = description;
     task->step = step;
     task->chain = chain;
-    task->is_load_optional = step == STEP_LOAD && description->partition->mirrors_log &&
-                             log_configuration(description->partition->log)->tiered;
+    task->is_load_optional =
+        step == STEP_LOAD && (mode == TIER_MODE_BECOMING_TIERED || mode == TIER_MODE_OVERLAPPING);
     if (step == STEP_WRITE) {
         describe_partition(task);
         description->is_in_doubt = true;

@@ -424,7 +424,7 @@ static bool find_due_segment(const struct tiered_partition *partition,
     }
     int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
                                                  log_local_start(partition->log));
-    if (partition->mirrors_log) {
+    if (tier_mode_mirrors_log(partition->mode)) {
         from_offset = tiered_partition_description(partition) != NULL
                           ? partition->description->copy_offset
                           : -1;

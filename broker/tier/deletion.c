@@ -267,7 +267,7 @@ static void choose_segments(struct segment_deletion *deletion)
  */
 static bool saw_topic_deleted(const struct tiered_partition *partition)
 {
-    return partition->saw_removal &&
+    return tier_mode_saw_removal(partition->mode) &&
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
@@ -278,7 +278,7 @@ static bool may_have_successors_copy(const struct segment_deletion *deletion)
     const struct tiered_partition *partition = deletion->partition;
     return ARRAY_ANY(item, deletion->items, deletion->count,
                      item->segment->end_offset >= log_start(partition->log)) &&
-           partition->mirrors_log;
+           tier_mode_mirrors_log(partition->mode);
 }
 
 static void start_deletion(struct segment_deletion *deletion)

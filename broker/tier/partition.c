@@ -33,6 +33,16 @@ struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic
     return tiered;
 }
 
+void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode)
+{
+    ASSERT(tier_mode_may_change(partition->mode, mode));
+    ASSERT(tier_mode_has_replica(mode) == (partition->log != NULL));
+    partition->mode = mode;
+    if (tier_mode_has_replica(mode) && mode != TIER_MODE_ATTACHED) {
+        partition->reviewed_mode = mode;
+    }
+}
+
 void tiered_partition_wake(struct tiered_partition *partition)
 {
     struct tier *tier = partition->tier;

@@ -223,7 +223,7 @@ bool retention_owns_orphan(const struct tiered_partition *partition)
         return false;
     }
     /* Controllers that were formatted again have lost the metadata topic together with this one. */
-    if (partition->saw_removal ||
+    if (tier_mode_saw_removal(partition->mode) ||
         (remote_log_is_complete(remote) && !tier->config.was_quorum_recovered(tier->config.ctx))) {
         return true;
     }

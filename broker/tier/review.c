@@ -41,6 +41,7 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     struct tiered_partition *tiered = tier_get_partition(tier, topic, topic_id, partition);
     ASSERT(tiered->log == NULL);
     tiered->log = log;
+    tiered_partition_set_mode(tiered, TIER_MODE_ATTACHED);
     tiered->remote->may_borrow = restores_state(tier->config.image, topic_id) >= 0;
     tiered->ops = ops;
     tiered->replica = replica;
@@ -70,6 +71,18 @@ static bool is_topic_held(const struct tiered_partition *partition)
     return held_topic_exists(partition->tier->config.image, &partition->key.topic_id);
 }
 
+static enum tier_mode choose_detached_mode(const struct tiered_partition *partition)
+{
+    if (partition->tier->was_image_replaced) {
+        return TIER_MODE_DETACHED;
+    }
+    if (is_topic_held(partition)) {
+        return TIER_MODE_HELD;
+    }
+    return retention_is_orphan(partition->tier, partition->remote) ? TIER_MODE_ORPHAN
+                                                                   : TIER_MODE_DETACHED;
+}
+
 void tiered_partition_detach(struct tiered_partition *partition)
 {
     ASSERT(partition->log != NULL);
@@ -80,14 +93,11 @@ void tiered_partition_detach(struct tiered_partition *partition)
     log_delay_compaction(partition->log, 0);
     partition->log = NULL;
     partition->replica = NULL;
+    tiered_partition_set_mode(partition, choose_detached_mode(partition));
     remote_damage_review(partition);
-    partition->saw_removal =
-        !partition->tier->was_image_replaced &&
-        (is_topic_held(partition) || retention_is_orphan(partition->tier, partition->remote));
     if (partition->description != NULL) {
         partition->description->is_retired = true;
-        partition->description->is_to_be_deleted =
-            partition->saw_removal && !is_topic_held(partition);
+        partition->description->is_to_be_deleted = partition->mode == TIER_MODE_ORPHAN;
     }
     tiered_partition_wake(partition);
 }
@@ -154,6 +164,18 @@ static void review_follower(struct tiered_partition *partition)
     partition->summary.obsolete_segments = 0;
 }
 
+static enum tier_mode choose_mode(const struct tiered_partition *partition)
+{
+    if (!log_configuration(partition->log)->tiered) {
+        return TIER_MODE_BACKUP_ONLY;
+    }
+    if (!chain_must_mirror_log(partition)) {
+        return TIER_MODE_TIERED;
+    }
+    return tier_mode_began_untiered(partition->reviewed_mode) ? TIER_MODE_BECOMING_TIERED
+                                                              : TIER_MODE_OVERLAPPING;
+}
+
 static void review_replica(struct tiered_partition *partition)
 {
     struct tiered_replica_state state = partition->ops->state(partition->replica);
@@ -172,8 +194,7 @@ static void review_replica(struct tiered_partition *partition)
         start_recovery_review(partition);
     }
     retention_summarize(partition);
-    partition->mirrors_log = chain_must_mirror_log(partition);
-    partition->was_untiered = !is_tiered || (partition->was_untiered && partition->mirrors_log);
+    tiered_partition_set_mode(partition, choose_mode(partition));
     if (tiered_partition_leads(partition)) {
         review_leader(partition);
     }
@@ -186,33 +207,49 @@ static void review_replica(struct tiered_partition *partition)
         copy_review(partition);
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
-    int64_t expired_end = log_apply_local_retention(
-        partition->log, partition->mirrors_log ? 0 : verification_end(partition));
-    verification_review(partition, partition->mirrors_log ? 0 : expired_end);
+    bool may_trim = partition->mode == TIER_MODE_TIERED;
+    int64_t expired_end =
+        log_apply_local_retention(partition->log, may_trim ? verification_end(partition) : 0);
+    verification_review(partition, may_trim ? expired_end : 0);
     start_recovery_review_saved_start(partition);
+}
+
+static void report_changes(struct tiered_partition *partition)
+{
+    struct tiered_partition_status status = tiered_partition_status(partition);
+    struct backup_status backup = tiered_partition_backup(partition);
+    int64_t reported[] = {status.is_known,       status.remote_end_offset, status.remote_bytes,
+                          status.copy_lag_bytes, status.delete_lag_bytes,  status.failure.since_ms,
+                          backup.end_offset,     backup.is_exposed};
+    _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
+    if (memcmp(reported, partition->reported, sizeof reported) != 0) {
+        memcpy(partition->reported, reported, sizeof reported);
+        partition->ops->status_changed(partition->replica);
+    }
+}
+
+static void review_without_replica(struct tiered_partition *partition)
+{
+    bool is_held = is_topic_held(partition);
+    if (tier_mode_saw_removal(partition->mode)) {
+        tiered_partition_set_mode(partition, is_held ? TIER_MODE_HELD : TIER_MODE_ORPHAN);
+    }
+    if (retention_owns_orphan(partition)) {
+        deletion_review(partition);
+    } else if (!is_held && partition->copy == NULL && partition->deletion == NULL &&
+               partition->description == NULL && partition->verification == NULL &&
+               !partition->start.is_running) {
+        tiered_partition_free(partition);
+    }
 }
 
 void tiered_partition_review(struct tiered_partition *partition)
 {
     description_update_role(partition);
-    if (partition->log != NULL) {
+    if (tier_mode_has_replica(partition->mode)) {
         review_replica(partition);
-        struct tiered_partition_status status = tiered_partition_status(partition);
-        struct backup_status backup = tiered_partition_backup(partition);
-        int64_t reported[] = {status.is_known,         status.remote_end_offset,
-                              status.remote_bytes,     status.copy_lag_bytes,
-                              status.delete_lag_bytes, status.failure.since_ms,
-                              backup.end_offset,       backup.is_exposed};
-        _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
-        if (memcmp(reported, partition->reported, sizeof reported) != 0) {
-            memcpy(partition->reported, reported, sizeof reported);
-            partition->ops->status_changed(partition->replica);
-        }
-    } else if (retention_owns_orphan(partition)) {
-        deletion_review(partition);
-    } else if (!is_topic_held(partition) && partition->copy == NULL &&
-               partition->deletion == NULL && partition->description == NULL &&
-               partition->verification == NULL && !partition->start.is_running) {
-        tiered_partition_free(partition);
+        report_changes(partition);
+    } else {
+        review_without_replica(partition);
     }
 }

@@ -5,6 +5,7 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
+#include "broker/tier/plan/mode.h"
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
@@ -124,11 +125,10 @@ struct tiered_partition {
     struct log *log;
     const struct tiered_replica_ops *ops;
     void *replica;
-    bool was_leader;      /* At the last review with a replica. */
-    bool saw_removal;     /* The replica was detached by an ordinary change of the metadata. */
+    enum tier_mode mode;          /* Only tiered_partition_set_mode() changes these two. */
+    enum tier_mode reviewed_mode; /* At the last review with a replica, which it outlasts. */
+    bool was_leader;              /* At the last review with a replica. */
     bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
-    bool mirrors_log;     /* See chain_must_mirror_log(), as of the last review. */
-    bool was_untiered;    /* The log has been mirrored ever since it was not tiered. */
     bool is_taking_over;  /* The leader copies the borrowed segments. */
     int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
     int32_t synced_epoch; /* The same for the last successful one, or -1. */
@@ -288,6 +288,8 @@ struct tiered_partition *tier_find_partition(const struct tier *tier, const stru
 /* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
 struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
                                             const struct uuid *topic_id, int32_t partition);
+/* The transition must be listed in plan/mode.h. Set or clear partition->log first. */
+void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode);
 /* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review
  * asks again. */
 void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms);
