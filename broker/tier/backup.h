@@ -6,24 +6,6 @@
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/backup_description.h"
 
-struct chain_link {
-    struct uuid id;
-    int64_t start_offset;
-    int64_t valid_end;
-};
-
-/* The remote segments that supply the offsets [start_offset, end_offset) to a restore. */
-struct chain {
-    struct chain_link *items;
-    size_t count;
-    size_t capacity;
-    int64_t start_offset;
-    int64_t end_offset;
-    /* See these fields in schema/backup_description.msg. */
-    int64_t mapped_offset;
-    int64_t clean_offset;
-};
-
 /* The transactions that are open at an offset, by ascending producer id. */
 struct open_transactions {
     struct backup_partition_transaction *items;
@@ -58,23 +40,6 @@ struct description {
     int64_t copy_offset; /* In the next segment of a mirrored log to copy, or -1. */
     struct backoff backoff;
 };
-
-/* backup_chain.c */
-/* Returns true if the remote segments only mirror the local ones, and must not take their place:
- * the log is not tiered, or it was compacted and its copies may not fit together yet. */
-bool chain_must_mirror_log(const struct tiered_partition *partition);
-/* Builds the chain that a synced leader should describe, and sets copy_offset. Returns false if no
- * chain may replace the stored one yet. The caller frees chain->items in either case. */
-bool chain_plan(struct description *description, struct chain *chain);
-/* Returns the link's segment, or NULL. */
-const struct remote_segment *chain_segment(const struct remote_log *remote,
-                                           const struct chain_link *link);
-/* Returns true if a description in the store may name the finished segment. */
-bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment);
-/* Returns true if the log is mirrored, `segment` is not the copy of a local segment, and other
- * copies have replaced it. */
-bool chain_is_outdated_copy(const struct tiered_partition *partition,
-                            const struct remote_segment *segment);
 
 /* backup_description.c */
 /* Creates or ends partition->description, as the replica's role requires. */

@@ -171,7 +171,7 @@ static void add_config(struct cluster_task *task, struct backup_cluster_topic *t
     topic->configs.items[topic->configs.count++] =
         (struct backup_cluster_config){.name = wire_str(name), .value = wire_str(value)};
     if (strcmp(name, "remote.storage.enable") == 0) {
-        topic->is_tiered = retention_config_equals(task->cluster->tier, name, value, true);
+        topic->is_tiered = tier_config_equals(task->cluster->tier, name, value, true);
     }
 }
 
@@ -187,7 +187,7 @@ static void add_topic(struct cluster_task *task, const struct image_topic *topic
     out->name = wire_str(topic->name);
     out->topic_id = topic->id;
     out->partition_count = topic->partition_count;
-    out->is_backed_up = retention_is_backed_up(task->cluster->tier, configs);
+    out->is_backed_up = tier_is_backed_up(task->cluster->tier, configs);
     for (int32_t i = 0; i < topic->partition_count && topic->partitions[i] != NULL; i++) {
         const struct image_partition *partition = topic->partitions[i];
         out->replication_factor = (int16_t)(partition->replicas.count - partition->adding.count);
@@ -362,7 +362,7 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     /* The old version lists these topics until their descriptions are gone. */
     FOR_EACH_MUTABLE(last, cluster->described, cluster->described_count) {
         for (; last->partition >= 0 && !task->was_quorum_recovered &&
-               retention_is_orphan_in(cluster->tier, task->image, &last->topic_id);
+               tier_is_orphan_in(cluster->tier, task->image, &last->topic_id);
              last->partition--) {
             task->error = description_delete(cluster->tier, fs, *last, &task->text);
             if (task->error != ERR_NONE) {
@@ -451,8 +451,8 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
             const struct image_topic *topic =
                 image_topic_by_text(image, named->name.data, (size_t)named->name.size);
             if (topic == NULL ||
-                !retention_is_backed_up(cluster->tier,
-                                        image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
+                !tier_is_backed_up(cluster->tier,
+                                   image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
                 continue;
             }
             FOR_EACH_ITEM(partition, named->partitions) {

@@ -14,6 +14,7 @@
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
 enum { PRODUCER_ID_MARGIN = 1000000 };
+enum { COMPACTION_DELAY_MAX_MS = 3600000 };
 
 enum description_step { STEP_NONE, STEP_LOAD, STEP_REPLAY, STEP_WRITE, STEP_DELETE };
 
@@ -173,18 +174,53 @@ static bool is_last_trace(const struct description *description)
     return false;
 }
 
-/* The caller zeroes `chain`, and frees its items. */
-static enum description_step plan_step(struct description *description, struct chain *chain)
+static bool may_describe(const struct tiered_partition *partition)
+{
+    return tiered_partition_description(partition) != NULL &&
+           tiered_partition_may_delete(partition) && log_last_stable_known(partition->log) &&
+           image_partition_of(partition->tier->config.image, &partition->key.topic_id,
+                              partition->key.partition) != NULL;
+}
+
+/* Plans the chain, and does what its completion needs. Returns true if it may be described. */
+static bool prepare_chain(struct description *description, struct chain *chain)
 {
     struct tiered_partition *partition = description->partition;
-    const struct image *image = partition->tier->config.image;
+    struct tier_view view = tiered_partition_view(partition);
+    struct chain_plan plan = chain_plan(&view);
+    *chain = plan.chain;
+    description->copy_offset = plan.copy_offset;
+    if (plan.rolls_log) {
+        log_roll(partition->log);
+    }
+    if (tier_mode_mirrors_log(partition->mode)) {
+        log_delay_compaction(partition->log, plan.delays_compaction ? COMPACTION_DELAY_MAX_MS : 0);
+    }
+    return plan.is_describable;
+}
+
+/* Returns STEP_WRITE if the transactions at the end of the chain are known, or else STEP_REPLAY. */
+static enum description_step prepare_transactions(struct description *description,
+                                                  const struct chain *chain)
+{
+    if (description->at_end.offset != chain->end_offset &&
+        description->uploaded.offset == chain->end_offset) {
+        move_transactions(&description->at_end, &description->uploaded);
+    }
+    find_outcomes(description);
+    return chain->count == 0 || description->at_end.offset == chain->end_offset ? STEP_WRITE
+                                                                                : STEP_REPLAY;
+}
+
+/* Returns the step that is due. The caller zeroes `chain`, and frees its items. */
+static enum description_step prepare_step(struct description *description, struct chain *chain)
+{
+    struct tiered_partition *partition = description->partition;
     description->copy_offset = -1;
     if (description->is_retired) {
         return description->is_to_be_deleted ? STEP_DELETE : STEP_NONE;
     }
-    if (tiered_partition_description(partition) == NULL ||
-        !tiered_partition_may_delete(partition) || !log_last_stable_known(partition->log) ||
-        image_partition_of(image, &partition->key.topic_id, partition->key.partition) == NULL) {
+    if (!may_describe(partition)) {
         return STEP_NONE;
     }
     int64_t now_ms = env_now_ms(partition->tier->env);
@@ -203,17 +239,10 @@ static enum description_step plan_step(struct description *description, struct c
         return STEP_NONE;
     }
     if (description->is_loaded || (!tier_mode_mirrors_log(partition->mode) && !has_loss)) {
-        if (!chain_plan(description, chain)) {
+        if (!prepare_chain(description, chain)) {
             return STEP_NONE;
         }
-        if (description->at_end.offset != chain->end_offset &&
-            description->uploaded.offset == chain->end_offset) {
-            move_transactions(&description->at_end, &description->uploaded);
-        }
-        find_outcomes(description);
-        bool has_transactions =
-            chain->count == 0 || description->at_end.offset == chain->end_offset;
-        step = has_transactions ? STEP_WRITE : STEP_REPLAY;
+        step = prepare_transactions(description, chain);
         due_ms = MAX(due_ms, write_due_ms(description, chain));
     }
     if (due_ms > now_ms && due_ms < INT64_MAX) {
@@ -226,7 +255,7 @@ void description_review(struct tiered_partition *partition)
 {
     struct description *description = partition->description;
     struct chain chain = {0};
-    if (description != NULL && plan_step(description, &chain) != STEP_NONE &&
+    if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
         list_push(&partition->tier->descriptions.waiting, &description->node);
     }
@@ -444,7 +473,7 @@ static void start_step(struct description *description)
                                             description_release};
     struct tier *tier = description->partition->tier;
     struct chain chain = {0};
-    enum description_step step = plan_step(description, &chain);
+    enum description_step step = prepare_step(description, &chain);
     description->is_running = step != STEP_NONE;
     tier->descriptions.running_count += description->is_running;
     if (step == STEP_REPLAY) {

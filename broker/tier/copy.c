@@ -7,7 +7,7 @@
  * record is committed before any object exists, so every object can be found and deleted.
  *
  * Failure modes: each attempt has a new segment id, so a delayed upload cannot overwrite the
- * objects of a later one. A failed attempt remains as an unfinished copy, which retention.c finds.
+ * objects of a later one. A failed attempt remains as an unfinished copy, which deletion.c finds.
  * A broker that has lost leadership also deletes its own objects, since its successor may already
  * have forgotten the segment.
  *
@@ -383,78 +383,6 @@ static void on_replayed(struct remote_replay *replay)
     }
 }
 
-/* A timestamp in the future says nothing about a segment's age, and must not keep it local. */
-static bool has_reached_lag(const struct tiered_settings *settings,
-                            const struct log_segment_info *segment, int64_t now_ms)
-{
-    int64_t age_ms = now_ms - segment->largest_timestamp_ms;
-    return (settings->copy_lag_ms >= 0 && (age_ms >= settings->copy_lag_ms || age_ms < 0)) ||
-           (settings->copy_lag_bytes >= 0 && segment->later_bytes >= settings->copy_lag_bytes);
-}
-
-static bool find_segment_to_replace(const struct tiered_partition *partition, int64_t stable_offset,
-                                    struct log_segment_info *segment)
-{
-    const struct remote_damage *damage = &partition->damage;
-    int64_t now_ms = env_now_ms(partition->tier->env);
-    if (damage->repair_offset < 0 ||
-        (now_ms < damage->repair_after_ms && !tiered_partition_is_discarding(partition)) ||
-        !log_describe_segment(partition->log, damage->repair_offset, segment)) {
-        return false;
-    }
-    if (segment->later_segments == 0) {
-        log_roll(partition->log);
-    }
-    /* Records that a leader has copied are stable, even if this follower has not learnt that. */
-    return segment->is_closed && (segment->end_offset <= stable_offset ||
-                                  segment->end_offset <= partition->summary.end_offset);
-}
-
-/* Describes the replica's next segment to copy, and returns true if it is due. */
-static bool find_due_segment(const struct tiered_partition *partition,
-                             struct log_segment_info *segment)
-{
-    struct tiered_replica_state state = partition->ops->state(partition->replica);
-    int64_t stable_offset = log_last_stable_offset(partition->log, state.high_watermark);
-    if (log_configuration(partition->log)->remote_copy_disabled) {
-        return false;
-    }
-    if (!state.is_leader) {
-        return find_segment_to_replace(partition, stable_offset, segment);
-    }
-    int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
-                                                 log_local_start(partition->log));
-    if (tier_mode_mirrors_log(partition->mode)) {
-        from_offset = tiered_partition_description(partition) != NULL
-                          ? partition->description->copy_offset
-                          : -1;
-    }
-    if (!tiered_partition_leads(partition) || from_offset < 0 ||
-        !log_describe_segment(partition->log, from_offset, segment)) {
-        return false;
-    }
-    bool replaces = from_offset == partition->damage.repair_offset;
-    if (replaces && segment->later_segments == 0) {
-        log_roll(partition->log);
-    }
-    return segment->is_closed && segment->end_offset <= stable_offset &&
-           (replaces || state.settings->backup_target_ms > 0 ||
-            has_reached_lag(state.settings, segment, env_timestamp_ms(partition->tier->env)));
-}
-
-/* Every broker keeps every remote segment in memory. Once that takes half of the room for state,
- * partitions with many small segments stop, so that they cannot crowd out groups and producers. */
-static bool has_too_many_segments(const struct tiered_partition *partition)
-{
-    enum { FEW_SEGMENTS = 100, SMALL_SEGMENT_BYTES = 16 << 20 };
-    const struct memory_account *account = memory_unowned(partition->tier->env);
-    int64_t count = (int64_t)partition->remote->segment_count;
-    return count >= FEW_SEGMENTS &&
-           partition->remote->finished_bytes / count < SMALL_SEGMENT_BYTES &&
-           !memory_has_room(account, MEMORY_REMOTE_SEGMENTS,
-                            memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
-}
-
 static void queue_copy(struct tiered_partition *partition, const struct remote_segment *source)
 {
     partition->copy = mem_zalloc(sizeof *partition->copy);
@@ -463,52 +391,35 @@ static void queue_copy(struct tiered_partition *partition, const struct remote_s
     list_push(&partition->tier->copier.slots.waiting, &partition->copy->node);
 }
 
-/* The damaged segments take turns. */
-static void review_rebuild(struct tiered_partition *partition, int64_t now_ms)
-{
-    struct remote_damage *damage = &partition->damage;
-    if (partition->copy != NULL || damage->count == 0 ||
-        !(tiered_partition_leads(partition) || now_ms < damage->source_until_ms) ||
-        now_ms < MAX(damage->rebuild_after_ms, partition->tier->rebuild_after_ms) ||
-        log_configuration(partition->log)->remote_copy_disabled ||
-        has_too_many_segments(partition)) {
-        return;
-    }
-    const struct remote_segment *source =
-        remote_damage_next_lost(partition, &damage->rebuild_offset);
-    if (source != NULL) {
-        queue_copy(partition, source);
-    }
-}
-
-void copy_review(struct tiered_partition *partition)
+void copy_review(struct tiered_partition *partition, const struct upload_plan *plan)
 {
     enum { START_RECOVERY_POLL_MS = 200 };
     int64_t now_ms = env_now_ms(partition->tier->env);
-    struct log_segment_info segment;
-    review_rebuild(partition, now_ms);
-    if (!find_due_segment(partition, &segment)) {
-        const struct remote_segment *borrowed = take_over_next(partition);
+    partition->damage.rebuild_offset = plan->rebuild_offset;
+    if (plan->rebuilt != NULL) {
+        queue_copy(partition, plan->rebuilt);
+    }
+    if (plan->rolls_log) {
+        log_roll(partition->log);
+    }
+    if (plan->kind != UPLOAD_LOCAL) {
         partition->backlog_since_ms = -1;
-        if (borrowed == NULL) {
+        if (plan->kind == UPLOAD_NONE) {
             tier_reset_backoff(&partition->copy_backoff);
         } else if (partition->copy == NULL && now_ms >= partition->copy_backoff.due_ms) {
-            queue_copy(partition, borrowed);
+            queue_copy(partition, plan->borrowed);
         }
         return;
     }
-    if (partition->backlog_since_ms == -1 || segment.end_offset > partition->backlog_end) {
+    if (partition->backlog_since_ms == -1 || plan->local.end_offset > partition->backlog_end) {
         partition->backlog_since_ms = now_ms;
         partition->backlog_end = log_end(partition->log);
     }
     if (partition->copy_backoff.due_ms > now_ms) {
         tiered_partition_wake_at(partition, partition->copy_backoff.due_ms);
-    } else if (log_configuration(partition->log)->tiered && start_recovery_is_pending(partition) &&
-               !log_disk_is_full(partition->log)) {
-        /* A copy beyond lost segments would let the replicas skip or delete what their repair
-         * needs. */
+    } else if (plan->obstacle == OBSTACLE_LOST_START) {
         tiered_partition_wake_at(partition, now_ms + START_RECOVERY_POLL_MS);
-    } else if (has_too_many_segments(partition)) {
+    } else if (plan->obstacle == OBSTACLE_TOO_MANY_SEGMENTS) {
         struct err_text text;
         err_set(&text,
                 "cannot copy more segments: the partition has %zu small remote segments, and "
@@ -527,6 +438,18 @@ void copy_set_quota(struct tier *tier, int64_t bytes_per_second)
     tier->copier.bytes_per_second = bytes_per_second;
 }
 
+/* The log and the role may have changed while the copy waited for a slot. */
+static bool confirm_due_segment(struct tiered_partition *partition,
+                                struct log_segment_info *segment)
+{
+    struct upload_plan plan = tiered_partition_plan(partition, false).upload;
+    if (plan.rolls_log) {
+        log_roll(partition->log);
+    }
+    *segment = plan.local;
+    return plan.kind == UPLOAD_LOCAL;
+}
+
 static void start_copy(struct segment_copy *copy)
 {
     struct tiered_partition *partition = copy->partition;
@@ -534,7 +457,7 @@ static void start_copy(struct segment_copy *copy)
     struct log_segment_info segment;
     if (copy->source != NULL) {
         segment = (struct log_segment_info){.base_offset = copy->source->start_offset};
-    } else if (!find_due_segment(partition, &segment)) {
+    } else if (!confirm_due_segment(partition, &segment)) {
         copy_free(partition);
         return;
     }

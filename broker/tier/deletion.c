@@ -13,6 +13,9 @@
 #include "broker/metrics/counters.h"
 #include "broker/tier/backup.h"
 
+/* How long a fenced broker is assumed to be paused, and able to continue an upload. */
+enum { PAUSE_MAX_MS = 600000 };
+
 enum deletion_step {
     DELETION_WAITING,
     DELETION_CONFIRMING,
@@ -231,7 +234,7 @@ static void on_image_synced(struct image_wait *wait)
     const struct tiered_partition *partition = deletion->partition;
     const struct image_partition *state = image_partition_of(
         partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
-    if (deletion->is_for_orphan ? retention_owns_orphan(partition)
+    if (deletion->is_for_orphan ? tier_owns_orphan(partition)
                                 : state != NULL && state->leader_epoch == deletion->leader_epoch) {
         start_writing(deletion);
     } else {
@@ -243,7 +246,7 @@ void deletion_apply_image(struct tier *tier)
 {
     LIST_FOREACH_ENTRY(deletion, &tier->deletions.running, struct segment_deletion, node) {
         if (deletion->is_for_orphan && deletion->step <= DELETION_STARTING &&
-            !retention_is_orphan(tier, deletion->partition->remote)) {
+            !tier_is_orphan(tier, deletion->partition->remote)) {
             end_deletion(deletion);
         }
     }
@@ -251,14 +254,11 @@ void deletion_apply_image(struct tier *tier)
 
 static void choose_segments(struct segment_deletion *deletion)
 {
-    const struct remote_log *remote = deletion->partition->remote;
-    size_t limit = MIN(remote->segment_count, TIER_BATCH_SEGMENTS);
-    deletion->items = mem_array(limit, sizeof *deletion->items);
-    for (size_t i = 0; i < remote->segment_count && deletion->count < limit; i++) {
-        if (retention_is_obsolete(deletion->partition, remote->segments[i])) {
-            deletion->items[deletion->count++] = (struct deleted_segment){
-                .deletion = deletion, .segment = remote_segment_clone(remote->segments[i])};
-        }
+    struct deletion_plan plan = tiered_partition_plan(deletion->partition, true).deletion;
+    deletion->items = mem_array(plan.count, sizeof *deletion->items);
+    FOR_EACH(segment, plan.segments, plan.count) {
+        deletion->items[deletion->count++] = (struct deleted_segment){
+            .deletion = deletion, .segment = remote_segment_clone(*segment)};
     }
 }
 
@@ -288,7 +288,7 @@ static void start_deletion(struct segment_deletion *deletion)
     list_push(&tier->deletions.running, &deletion->node);
     tier->deletions.running_count++;
     deletion->step = DELETION_CONFIRMING;
-    deletion->is_for_orphan = retention_owns_orphan(partition);
+    deletion->is_for_orphan = tier_owns_orphan(partition);
     if (deletion->is_for_orphan || tiered_partition_may_delete(partition)) {
         choose_segments(deletion);
     }
@@ -313,20 +313,60 @@ void deletion_dispatch(struct tier *tier)
     }
 }
 
-void deletion_review(struct tiered_partition *partition)
+/* A broker that is not fenced learns of a leader change within moments, and ends its upload. */
+static bool may_be_paused(const struct tier *tier, const struct remote_segment *segment)
 {
-    struct remote_summary *summary = &partition->summary;
-    summary->obsolete_bytes = 0;
-    summary->obsolete_segments = 0;
-    retention_track_unfinished(partition);
-    for (size_t i = 0; i < partition->remote->segment_count; i++) {
-        const struct remote_segment *segment = partition->remote->segments[i];
-        if (retention_is_obsolete(partition, segment)) {
-            summary->obsolete_bytes += segment->size_bytes;
-            summary->obsolete_segments++;
+    const struct image_broker *uploader = image_broker(tier->config.image, segment->broker_id);
+    return uploader != NULL && uploader->fenced &&
+           segment->event_timestamp_ms > env_expiry_ms(tier->env) - PAUSE_MAX_MS &&
+           segment->event_timestamp_ms < env_latest_ms(tier->env) + PAUSE_MAX_MS;
+}
+
+/* Another broker may be copying records again because it has found their segments damaged. Its copy
+ * is not redundant until this broker has read those. */
+static void suspect_other_copies(const struct tiered_partition *partition,
+                                 const struct remote_segment *copy)
+{
+    const struct remote_log *remote = partition->remote;
+    for (size_t i = 0;
+         i < remote->segment_count && remote->segments[i]->start_offset <= copy->end_offset; i++) {
+        const struct remote_segment *segment = remote->segments[i];
+        if (segment->state == REMOTE_COPY_FINISHED && segment->presence == REMOTE_PRESENT &&
+            segment->end_offset >= copy->start_offset) {
+            remote_log_set_presence(remote, &segment->id, REMOTE_SUSPECT);
         }
     }
-    if (summary->obsolete_segments == 0) {
+}
+
+void deletion_track_unfinished(struct tiered_partition *partition)
+{
+    const struct remote_log *remote = partition->remote;
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    struct unfinished_copy found[TIER_BATCH_SEGMENTS];
+    size_t count = 0;
+    for (size_t i = 0; i < remote->segment_count && count < TIER_BATCH_SEGMENTS; i++) {
+        const struct remote_segment *segment = remote->segments[i];
+        if (segment->state == REMOTE_COPY_STARTED && !copy_is_running(partition, &segment->id) &&
+            !may_be_paused(partition->tier, segment)) {
+            const struct unfinished_copy *known =
+                ARRAY_FIND(item, partition->unfinished, partition->unfinished_count,
+                           uuid_equal(&item->id, &segment->id));
+            if (known == NULL && segment->broker_id != partition->tier->config.settings->node_id) {
+                suspect_other_copies(partition, segment);
+            }
+            found[count++] = known != NULL ? *known : (struct unfinished_copy){segment->id, now_ms};
+        }
+    }
+    mem_free(partition->unfinished);
+    partition->unfinished = count > 0 ? mem_dup(found, count * sizeof found[0]) : NULL;
+    partition->unfinished_count = count;
+}
+
+void deletion_review(struct tiered_partition *partition, const struct deletion_plan *plan)
+{
+    partition->summary.obsolete_bytes = plan->obsolete_bytes;
+    partition->summary.obsolete_segments = plan->obsolete_segments;
+    if (plan->count == 0) {
         tier_reset_backoff(&partition->delete_backoff);
     } else if (partition->delete_backoff.due_ms > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, partition->delete_backoff.due_ms);

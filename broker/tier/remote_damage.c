@@ -65,16 +65,8 @@ static int64_t first_watched_offset(const struct tiered_partition *partition)
 const struct remote_segment *tier_next_segment(const struct tiered_partition *partition,
                                                int64_t *offset)
 {
-    struct remote_lineage lineage = tier_lineage(partition);
-    for (*offset = MAX(*offset, first_watched_offset(partition)); *offset < lineage.end_offset;
-         *offset = remote_log_next_start(partition->remote, *offset)) {
-        const struct remote_segment *segment =
-            remote_log_find(partition->remote, lineage, *offset, offset);
-        if (segment != NULL) {
-            return segment;
-        }
-    }
-    return NULL;
+    *offset = MAX(*offset, first_watched_offset(partition));
+    return remote_log_find_next(partition->remote, tier_lineage(partition), offset);
 }
 
 /* Returns the first offset from `offset` on that no intact segment has. *index keeps the position
@@ -207,26 +199,6 @@ bool remote_damage_has_local_copy(const struct tiered_partition *partition)
     return ARRAY_ANY(range, damage->ranges, damage->count,
                      range->state == LOG_DAMAGE_REPAIRING &&
                          range->first_offset < log_end(partition->log));
-}
-
-const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
-                                                     int64_t *offset)
-{
-    FOR_EACH(range, partition->damage.ranges, partition->damage.count) {
-        for (int64_t at = MAX(*offset, range->first_offset);
-             range->state == LOG_DAMAGE_NO_COPY && at < range->next_offset;
-             at = remote_log_next_start(partition->remote, at)) {
-            int64_t end = 0;
-            const struct remote_segment *segment =
-                remote_log_find(partition->remote, tier_lineage(partition), at, &end);
-            if (segment != NULL && remote_segment_is_damaged(segment)) {
-                *offset = end;
-                return segment;
-            }
-        }
-    }
-    *offset = 0;
-    return NULL;
 }
 
 bool remote_damage_overlaps(const struct tiered_partition *partition,

@@ -1,4 +1,4 @@
-/* The life cycle of a tiered partition, and its review, which starts the work that is due.
+/* The life cycle of a tiered partition, and its review, which starts the work that plan/ finds due.
  *
  * Happy path: a replica first catches up with the remote log metadata, and a leader does so again
  * in each epoch. Every replica then deletes the local segments whose remote copies it has verified.
@@ -8,7 +8,6 @@
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include "broker/log/cleaner/removal.h"
-#include "broker/log/log.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
@@ -79,8 +78,8 @@ static enum tier_mode choose_detached_mode(const struct tiered_partition *partit
     if (is_topic_held(partition)) {
         return TIER_MODE_HELD;
     }
-    return retention_is_orphan(partition->tier, partition->remote) ? TIER_MODE_ORPHAN
-                                                                   : TIER_MODE_DETACHED;
+    return tier_is_orphan(partition->tier, partition->remote) ? TIER_MODE_ORPHAN
+                                                              : TIER_MODE_DETACHED;
 }
 
 void tiered_partition_detach(struct tiered_partition *partition)
@@ -133,23 +132,63 @@ static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
     }
 }
 
+void tiered_partition_skip_deleted(struct tiered_partition *partition)
+{
+    if (partition->is_synced && remote_log_is_loaded(partition->remote)) {
+        struct tier_view view = tiered_partition_view(partition);
+        partition->ops->advance_start(partition->replica, retention_deleted_end(&view));
+    }
+}
+
+static void apply_retention(struct tiered_partition *partition)
+{
+    struct tier_view view = tiered_partition_view(partition);
+    int64_t start =
+        retention_plan_start(&view, log_expired_end(partition->log, view.log.high_watermark));
+    if (start == view.log.start) {
+        return;
+    }
+    int64_t deleted_end = retention_deleted_end(&view);
+    int64_t existing_start = MAX(view.log.start, deleted_end);
+    if (existing_start > view.log.start) {
+        tier_log_line(partition, LOGGER_INFO,
+                      "offsets %lld to %lld have been deleted, so the log starts after them",
+                      (long long)view.log.start, (long long)existing_start - 1);
+    }
+    if (start > existing_start) {
+        tier_log_line(partition, LOGGER_INFO,
+                      "retention advances the log start offset from %lld to %lld",
+                      (long long)existing_start, (long long)start);
+    }
+    partition->ops->advance_start(partition->replica, start);
+    view = tiered_partition_view(partition);
+    partition->summary = retention_summarize(&view);
+}
+
+static void start_planned_work(struct tiered_partition *partition, bool may_delete)
+{
+    if (may_delete) {
+        deletion_track_unfinished(partition);
+    }
+    struct tier_plan plan = tiered_partition_plan(partition, may_delete);
+    if (tier_mode_has_replica(partition->mode)) {
+        copy_review(partition, &plan.upload);
+    }
+    if (may_delete) {
+        deletion_review(partition, &plan.deletion);
+    }
+}
+
 static void review_leader(struct tiered_partition *partition)
 {
     bool may_delete = tiered_partition_may_delete(partition);
-    int64_t start_offset = may_delete && log_configuration(partition->log)->tiered
-                               ? retention_start_offset(partition)
-                               : -1;
-    if (start_offset > log_start(partition->log)) {
-        partition->ops->advance_start(partition->replica, start_offset);
-        retention_summarize(partition);
+    if (may_delete && partition->mode != TIER_MODE_BACKUP_ONLY) {
+        apply_retention(partition);
     }
     remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
                                     log_local_start(partition->log));
     description_review(partition);
-    copy_review(partition);
-    if (may_delete) {
-        deletion_review(partition);
-    }
+    start_planned_work(partition, may_delete);
 }
 
 /* Forgets the work of a leader. The leader that continues it reports its own failures. */
@@ -162,18 +201,6 @@ static void review_follower(struct tiered_partition *partition)
     partition->backlog_since_ms = -1;
     partition->summary.obsolete_bytes = 0;
     partition->summary.obsolete_segments = 0;
-}
-
-static enum tier_mode choose_mode(const struct tiered_partition *partition)
-{
-    if (!log_configuration(partition->log)->tiered) {
-        return TIER_MODE_BACKUP_ONLY;
-    }
-    if (!chain_must_mirror_log(partition)) {
-        return TIER_MODE_TIERED;
-    }
-    return tier_mode_began_untiered(partition->reviewed_mode) ? TIER_MODE_BECOMING_TIERED
-                                                              : TIER_MODE_OVERLAPPING;
 }
 
 static void review_replica(struct tiered_partition *partition)
@@ -193,8 +220,9 @@ static void review_replica(struct tiered_partition *partition)
         tier_recover_epochs(partition);
         start_recovery_review(partition);
     }
-    retention_summarize(partition);
-    tiered_partition_set_mode(partition, choose_mode(partition));
+    struct tier_view view = tiered_partition_view(partition);
+    partition->summary = view.summary = retention_summarize(&view);
+    tiered_partition_set_mode(partition, chain_choose_mode(&view));
     if (tiered_partition_leads(partition)) {
         review_leader(partition);
     }
@@ -204,7 +232,7 @@ static void review_replica(struct tiered_partition *partition)
     }
     remote_damage_review(partition);
     if (!state.is_leader && partition->is_synced) {
-        copy_review(partition);
+        start_planned_work(partition, false);
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
     bool may_trim = partition->mode == TIER_MODE_TIERED;
@@ -234,8 +262,8 @@ static void review_without_replica(struct tiered_partition *partition)
     if (tier_mode_saw_removal(partition->mode)) {
         tiered_partition_set_mode(partition, is_held ? TIER_MODE_HELD : TIER_MODE_ORPHAN);
     }
-    if (retention_owns_orphan(partition)) {
-        deletion_review(partition);
+    if (tier_owns_orphan(partition)) {
+        start_planned_work(partition, true);
     } else if (!is_held && partition->copy == NULL && partition->deletion == NULL &&
                partition->description == NULL && partition->verification == NULL &&
                !partition->start.is_running) {

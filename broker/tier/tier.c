@@ -95,7 +95,7 @@ static void sweep_log(struct tier *tier, const struct remote_log *log)
 {
     struct tiered_partition *partition = tier_find_partition(tier, &log->topic_id, log->partition);
     if (partition == NULL && log->segment_count > 0 && remote_log_leads_metadata(log) &&
-        retention_is_orphan(tier, log)) {
+        tier_is_orphan(tier, log)) {
         partition = tier_get_partition(tier, log->topic, &log->topic_id, log->partition);
     }
     if (partition != NULL) {

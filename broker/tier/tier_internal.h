@@ -5,18 +5,12 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
-#include "broker/tier/plan/mode.h"
+#include "broker/tier/plan/plan.h"
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
 
 enum {
-    /* How long a request of another broker is assumed to remain in transit after that broker has
-     * stopped sending. */
-    TIER_TRANSIT_MS = 10000,
-    /* The most segments that one deletion covers, and the most unfinished copies that a partition
-     * tracks. */
-    TIER_BATCH_SEGMENTS = 100,
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
     TIER_SCRUBBERS = 2,
     TIER_REREAD_BYTES_PER_MS = 100, /* For suspect and corrupt segments: 8.6 GB per day. */
@@ -42,35 +36,6 @@ struct job_slots {
 struct tiered_key {
     struct uuid topic_id;
     int32_t partition;
-};
-
-/* A replica's remote segments, as of the partition's last review. */
-struct remote_summary {
-    int64_t covered_end; /* The next offset to copy. */
-    int64_t end_offset;  /* -1 if there is no segment. */
-    int64_t bytes;
-    int64_t segments;
-    int64_t obsolete_bytes;
-    int64_t obsolete_segments;
-};
-
-/* A segment in the state COPY_STARTED that this broker is not copying. */
-struct unfinished_copy {
-    struct uuid id;
-    int64_t since_ms; /* The last time at which its uploader may have been at work. */
-};
-
-/* The offsets that lack an intact remote copy, as of the partition's last review. */
-struct remote_damage {
-    struct log_damage *ranges;
-    size_t count;
-    int64_t repair_offset;   /* The first one that the replica is to copy, or -1. */
-    int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
-    /* Where and when the leader next tries to rebuild a segment from its log object. */
-    int64_t rebuild_offset;
-    int64_t rebuild_after_ms;
-    int64_t source_until_ms; /* A follower does so until then, for its recovering leader. */
-    bool checks_last_remote; /* The segment before the local log is due for a check. */
 };
 
 /* A follower's wait to discard its whole log. */
@@ -311,15 +276,21 @@ struct description *tiered_partition_description(const struct tiered_partition *
 struct remote_location tier_locate(const struct remote_log *log,
                                    const struct remote_segment *segment);
 
+/* facts.c */
+/* Returns the partition's current facts, without the permission to delete. */
+struct tier_view tiered_partition_view(const struct tiered_partition *partition);
+/* Calls tier_plan() with them. `may_delete` requires tiered_partition_may_delete() or
+ * tier_owns_orphan(). */
+struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete);
+
 /* review.c */
 /* Starts the work that is due. May free the partition. */
 void tiered_partition_review(struct tiered_partition *partition);
 void tiered_partition_free(struct tiered_partition *partition);
 
 /* copy.c */
-/* Queues a copy of the leader's next segment, or of one that a follower must replace, if that is
- * due. */
-void copy_review(struct tiered_partition *partition);
+/* Rolls the log and queues a copy, as far as the plan asks for that and no backoff prevents it. */
+void copy_review(struct tiered_partition *partition, const struct upload_plan *plan);
 /* Stops the partition's copy, if any. One that is uploading ends later. */
 void copy_cancel(struct tiered_partition *partition);
 /* Frees the partition's copy, if any, which no job may be using. */
@@ -330,34 +301,25 @@ bool copy_is_running(const struct tiered_partition *partition, const struct uuid
 void copy_dispatch(struct tier *tier);
 void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
 
-/* retention.c */
-/* Updates the summary of the replica's remote segments, except for the obsolete ones. */
-void retention_summarize(struct tiered_partition *partition);
-/* Returns the log start offset that the leader should have. It is never below the current one. */
-int64_t retention_start_offset(const struct tiered_partition *partition);
+/* orphan.c */
 /* Returns true if the partition's topic was deleted or is no longer tiered, according to an image
  * that may be stale. */
-bool retention_is_orphan(const struct tier *tier, const struct remote_log *log);
+bool tier_is_orphan(const struct tier *tier, const struct remote_log *log);
 /* The next three functions may run on any thread. `configs` and `text` are NULL if not set. */
-bool retention_is_orphan_in(const struct tier *tier, const struct image *image,
-                            const struct uuid *topic_id);
+bool tier_is_orphan_in(const struct tier *tier, const struct image *image,
+                       const struct uuid *topic_id);
 /* Returns true if a topic with these configs is tiered or has a backup target. */
-bool retention_is_backed_up(const struct tier *tier, const struct image_configs *configs);
+bool tier_is_backed_up(const struct tier *tier, const struct image_configs *configs);
 /* Returns true if a boolean topic config, whose default is false, has exactly this value. */
-bool retention_config_equals(const struct tier *tier, const char *name, const char *text,
-                             bool wanted);
+bool tier_config_equals(const struct tier *tier, const char *name, const char *text, bool wanted);
 /* Returns true if the partition has no replica here, and this broker should delete its segments. */
-bool retention_owns_orphan(const struct tiered_partition *partition);
-/* Updates partition->unfinished. Call it at each review of a broker that may delete segments. */
-void retention_track_unfinished(struct tiered_partition *partition);
-/* Returns true if the segment should be deleted. Requires tiered_partition_leads() or
- * retention_owns_orphan(). */
-bool retention_is_obsolete(const struct tiered_partition *partition,
-                           const struct remote_segment *segment);
+bool tier_owns_orphan(const struct tiered_partition *partition);
 
 /* deletion.c */
-/* Queues a deletion if the partition has obsolete segments. Requires the same. */
-void deletion_review(struct tiered_partition *partition);
+/* Updates partition->unfinished. A review that may delete segments calls it before it plans. */
+void deletion_track_unfinished(struct tiered_partition *partition);
+/* Queues a deletion if the plan has obsolete segments. */
+void deletion_review(struct tiered_partition *partition, const struct deletion_plan *plan);
 /* Ends the deletions that were begun for topics which are tiered again. */
 void deletion_apply_image(struct tier *tier);
 void deletion_dispatch(struct tier *tier);
@@ -434,10 +396,6 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
 void remote_damage_review(struct tiered_partition *partition);
 /* Returns true if the local log has offsets without an intact remote copy. */
 bool remote_damage_has_local_copy(const struct tiered_partition *partition);
-/* Returns the first damaged segment from *offset on whose records are not local, and advances
- * *offset past it. After the last one, returns NULL and resets *offset. */
-const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
-                                                     int64_t *offset);
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 /* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset
@@ -492,10 +450,6 @@ bool start_recovery_is_pending(const struct tiered_partition *partition);
 void start_recovery_review_saved_start(struct tiered_partition *partition);
 
 /* restore/take_over.c */
-/* Returns true if the segment is borrowed, and the log has an intact copy under its own key. */
-bool take_over_has_copied(const struct remote_log *log, const struct remote_segment *segment);
-/* Returns the next borrowed segment that the replica should copy, or NULL. */
-const struct remote_segment *take_over_next(const struct tiered_partition *partition);
 /* Counts a leader's borrowed segments. Returns why a requested take-over is failing, or NULL. */
 const char *take_over_update(struct tiered_partition *partition, bool is_requested,
                              int32_t *borrowed_count);

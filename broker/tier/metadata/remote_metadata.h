@@ -126,6 +126,9 @@ int64_t remote_segment_valid_end(const struct remote_segment *segment,
 const struct remote_segment *remote_log_find(const struct remote_log *log,
                                              struct remote_lineage lineage, int64_t offset,
                                              int64_t *valid_end);
+/* Like remote_log_find(), but skips gaps from *offset on, and sets *offset to the valid end. */
+const struct remote_segment *remote_log_find_next(const struct remote_log *log,
+                                                  struct remote_lineage lineage, int64_t *offset);
 /* Like remote_log_find(), for a safe copy: a segment of a loaded log that is recorded, belongs to
  * the lineage entirely, and is not damaged. */
 const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,

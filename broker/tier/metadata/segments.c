@@ -516,6 +516,18 @@ const struct remote_segment *remote_log_find(const struct remote_log *log,
     return find_furthest(log, &(struct search){.lineage = lineage}, offset, valid_end);
 }
 
+const struct remote_segment *remote_log_find_next(const struct remote_log *log,
+                                                  struct remote_lineage lineage, int64_t *offset)
+{
+    for (; *offset < lineage.end_offset; *offset = remote_log_next_start(log, *offset)) {
+        const struct remote_segment *segment = remote_log_find(log, lineage, *offset, offset);
+        if (segment != NULL) {
+            return segment;
+        }
+    }
+    return NULL;
+}
+
 const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
                                                        struct remote_lineage lineage,
                                                        int64_t offset)

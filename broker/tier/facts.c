@@ -1,0 +1,125 @@
+/* Gathers the facts from which the functions in plan/ decide. Nothing here changes a partition. */
+#include "broker/log/cleaner/removal.h"
+#include "broker/metadata/restores.h"
+#include "broker/tier/backup.h"
+
+static int64_t inherited_mapped_offset(const struct tiered_partition *partition)
+{
+    const struct image *image = partition->tier->config.image;
+    const struct log *log = partition->log;
+    if (!log_configuration(log)->compacted || restores_state(image, &partition->key.topic_id) < 0) {
+        return log_mapped_offset(log);
+    }
+    LOCAL_ARENA(arena);
+    restored_partition row =
+        restores_get_partition(image, &partition->key.topic_id, partition->key.partition, &arena);
+    return row.is_done ? MAX(log_mapped_offset(log), MIN(row.end_offset, log_end(log))) : INT64_MAX;
+}
+
+/* Every broker keeps every remote segment in memory. Once that takes half of the room for state,
+ * partitions with many small segments stop, so that they cannot crowd out groups and producers. */
+static bool has_too_many_segments(const struct tiered_partition *partition)
+{
+    enum { FEW_SEGMENTS = 100, SMALL_SEGMENT_BYTES = 16 << 20 };
+    const struct memory_account *account = memory_unowned(partition->tier->env);
+    int64_t count = (int64_t)partition->remote->segment_count;
+    return count >= FEW_SEGMENTS &&
+           partition->remote->finished_bytes / count < SMALL_SEGMENT_BYTES &&
+           !memory_has_room(account, MEMORY_REMOTE_SEGMENTS,
+                            memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
+}
+
+static bool find_local_segment(const void *log, int64_t offset, struct log_segment_info *info)
+{
+    return log_find_segment(log, offset, info);
+}
+
+static bool describe_local_segment(const void *log, int64_t offset, struct log_segment_info *info)
+{
+    return log_describe_segment(log, offset, info);
+}
+
+static struct local_facts gather_log(const struct tiered_partition *partition,
+                                     int64_t high_watermark)
+{
+    const struct log *log = partition->log;
+    return (struct local_facts){.config = log_configuration(log),
+                                .lineage = tier_lineage(partition),
+                                .start = log_start(log),
+                                .local_start = log_local_start(log),
+                                .high_watermark = high_watermark,
+                                .stable_offset = log_last_stable_offset(log, high_watermark),
+                                .clean_offset = log_highest_clean_offset(log),
+                                .mapped_offset = log_mapped_offset(log),
+                                .removed_offset = log_removed_offset(log),
+                                .inherited_mapped_offset = inherited_mapped_offset(partition),
+                                .is_disk_full = log_disk_is_full(log),
+                                .may_lack_segments = start_recovery_is_pending(partition),
+                                .is_discarding = tiered_partition_is_discarding(partition),
+                                .segments = log,
+                                .find = find_local_segment,
+                                .describe = describe_local_segment};
+}
+
+static struct backup_facts gather_backup(const struct description *description)
+{
+    if (description == NULL) {
+        return (struct backup_facts){0};
+    }
+    return (struct backup_facts){.is_tracked = true,
+                                 .is_written = description->is_written,
+                                 .is_in_doubt = description->is_in_doubt,
+                                 .stored = description->stored,
+                                 .min_end_offset = description->min_end_offset,
+                                 .current_ms = description->current_ms,
+                                 .partial_copy_id = description->partial_copy_id,
+                                 .partial_copy_bytes = description->partial_copy_bytes,
+                                 .copy_offset = description->copy_offset};
+}
+
+static void gather_replica(const struct tiered_partition *partition, struct tier_view *view)
+{
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    if (state.is_leader) {
+        view->role = tiered_partition_leads(partition) ? TIER_ROLE_LEADER : TIER_ROLE_NEW_LEADER;
+    }
+    view->leader_epoch = state.leader_epoch;
+    view->reviewed_mode = partition->reviewed_mode;
+    view->attached_ms = partition->start.attached_ms;
+    view->settings = *state.settings;
+    view->log = gather_log(partition, state.high_watermark);
+    view->summary = partition->summary;
+    view->damage = partition->damage;
+    view->damage.rebuild_after_ms =
+        MAX(partition->damage.rebuild_after_ms, partition->tier->rebuild_after_ms);
+    view->backup = gather_backup(tiered_partition_description(partition));
+    view->is_copying = partition->copy != NULL;
+    view->is_taking_over = partition->is_taking_over;
+    view->has_too_many_segments = has_too_many_segments(partition);
+    view->may_write = ownership_permits(partition->tier);
+}
+
+struct tier_view tiered_partition_view(const struct tiered_partition *partition)
+{
+    const struct env *env = partition->tier->env;
+    struct tier_view view = {.mode = partition->mode,
+                             .remote = partition->remote,
+                             .broker_id = partition->tier->config.settings->node_id,
+                             .now_ms = env_now_ms(env),
+                             .expiry_ms = env_expiry_ms(env),
+                             .timestamp_ms = env_timestamp_ms(env),
+                             .unfinished = partition->unfinished,
+                             .unfinished_count = partition->unfinished_count,
+                             .committed_write_ms = partition->committed_write_ms};
+    if (tier_mode_has_replica(view.mode)) {
+        gather_replica(partition, &view);
+    }
+    return view;
+}
+
+struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete)
+{
+    struct tier_view view = tiered_partition_view(partition);
+    view.may_delete = may_delete;
+    return tier_plan(&view);
+}

@@ -1,0 +1,1 @@
+unit_test(test_tier_plan SOURCES test_tier_plan.c USES tier tier_metadata tier_format log wire base)
