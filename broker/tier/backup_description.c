@@ -293,6 +293,7 @@ void description_update_role(struct tiered_partition *partition)
 static void end_step(struct description *description, enum err error, struct err_text *text)
 {
     struct tiered_partition *partition = description->partition;
+    ASSERT(description->is_running && partition->tier->descriptions.running_count > 0);
     description->is_running = false;
     partition->tier->descriptions.running_count--;
     tiered_partition_wake(partition);
@@ -350,6 +351,7 @@ static void adopt_content(struct description *description, const struct backup_p
 {
     struct chain *chain = &description->stored;
     struct open_transactions *open = &description->at_end;
+    ASSERT(!description->is_loaded && chain->count == 0); /* A write is newer than any read. */
     *chain = (struct chain){.end_offset = content->end_offset,
                             .mapped_offset = content->mapped_offset,
                             .clean_offset = content->clean_offset};
@@ -381,6 +383,7 @@ static void description_finished(void *ctx)
     if (task->error != ERR_NONE) {
         tier_note_store_error(description->partition->tier);
     } else if (task->step == STEP_WRITE) {
+        ASSERT(description->is_in_doubt); /* That has protected the segments during the write. */
         mem_free(description->stored.items);
         description->stored = task->chain;
         task->chain.items = NULL;
@@ -412,6 +415,7 @@ static void describe_segment(const struct remote_segment *segment, int64_t valid
 {
     struct wire_bytes custom = segment->custom_metadata;
     custom.data = custom.size > 0 ? arena_dup(arena, custom.data, (size_t)custom.size) : NULL;
+    ASSERT(segment->state == REMOTE_COPY_FINISHED && segment->epoch_count > 0);
     *out = (struct backup_partition_segment){.id = segment->id,
                                              .start_offset = segment->start_offset,
                                              .end_offset = segment->end_offset,
@@ -438,6 +442,11 @@ static void describe_partition(struct description_task *task)
     int64_t last_id = image_next_producer_id(image) - 1;
     struct arena *arena = &task->arena;
     struct backup_partition *out = &task->content;
+    ASSERT(partition->synced_epoch == task->description->cursor.epoch);
+    ASSERT(task->chain.count == 0 || open->offset == task->chain.end_offset);
+    ASSERT(!tier_mode_mirrors_log(partition->mode) ||
+           task->chain.end_offset >=
+               MAX(task->chain.mapped_offset, task->description->min_end_offset));
     *out = (struct backup_partition){
         .time_ms = env_timestamp_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
@@ -474,6 +483,8 @@ static void start_step(struct description *description)
     struct tier *tier = description->partition->tier;
     struct chain chain = {0};
     enum description_step step = prepare_step(description, &chain);
+    ASSERT(!description->is_running);
+    ASSERT(step == STEP_NONE || description->is_retired == (step == STEP_DELETE));
     description->is_running = step != STEP_NONE;
     tier->descriptions.running_count += description->is_running;
     if (step == STEP_REPLAY) {

@@ -22,6 +22,7 @@ struct ownership_task {
 
 bool ownership_permits(const struct tier *tier)
 {
+    ASSERT(tier->ownership.foreign_owner == NULL || tier->ownership.permitted_until_ms == 0);
     return env_now_ms(tier->env) < tier->ownership.permitted_until_ms;
 }
 
@@ -41,6 +42,7 @@ static void ownership_finished(void *ctx)
     bool was_stopped = ownership->foreign_owner != NULL;
     /* Without s3:ListBucket, Amazon S3 denies the read of a missing object. */
     bool is_doubtful = task->error == ERR_ACCESS || task->error == ERR_CORRUPT;
+    ASSERT(ownership->is_running);
     ownership->is_running = false;
     if (tier->is_stopping) {
         return;

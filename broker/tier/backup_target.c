@@ -41,6 +41,7 @@ static void drop_arrival(struct exposure *exposure, int64_t offset)
 static void note_arrival(struct tiered_partition *partition, struct arrival arrival)
 {
     struct exposure *exposure = &partition->exposure;
+    ASSERT(exposure->count > 0 && exposure->count <= ARRIVALS_MAX);
     if (tiered_partition_description(partition) == NULL &&
         arrival.offset < exposure->arrivals[exposure->count - 1].offset) {
         return; /* A follower may fetch the same records again after a truncation. */

@@ -455,6 +455,7 @@ static void start_copy(struct segment_copy *copy)
     struct tiered_partition *partition = copy->partition;
     struct copier *copier = &partition->tier->copier;
     struct log_segment_info segment;
+    ASSERT(tier_mode_has_replica(partition->mode) && ownership_permits(partition->tier));
     if (copy->source != NULL) {
         segment = (struct log_segment_info){.base_offset = copy->source->start_offset};
     } else if (!confirm_due_segment(partition, &segment)) {

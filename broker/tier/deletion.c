@@ -188,6 +188,7 @@ static void on_states_written(struct segment_deletion *deletion)
         report_result(deletion);
         return;
     }
+    ASSERT(deletion->step == DELETION_STARTING && deletion->pending_writes == 0);
     struct delete_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->deletion = deletion;
     task->log = deletion->partition->remote;
@@ -224,6 +225,7 @@ static void write_states(struct segment_deletion *deletion, enum remote_segment_
 
 static void start_writing(struct segment_deletion *deletion)
 {
+    ASSERT(deletion->step == DELETION_CONFIRMING && deletion->count > 0);
     deletion->step = DELETION_STARTING;
     write_states(deletion, REMOTE_DELETE_STARTED);
 }

@@ -23,6 +23,8 @@ enum {
 
 static void add_link(struct chain *chain, const struct remote_segment *segment, int64_t valid_end)
 {
+    ASSERT(segment->state == REMOTE_COPY_FINISHED);
+    ASSERT(valid_end > chain->end_offset && valid_end <= segment->end_offset + 1);
     *MEM_PUSH(chain->items, chain->count, chain->capacity) =
         (struct chain_link){segment->id, segment->start_offset, valid_end};
     chain->end_offset = valid_end;
@@ -213,22 +215,34 @@ static void plan_mirror(const struct tier_view *view, struct chain_plan *plan)
         chain->end_offset >= MAX(chain->mapped_offset, view->backup.min_end_offset);
 }
 
+/* A gap that the next copy will fill ends the chain. A restore reports any other. */
+static void plan_tiered_chain(const struct tier_view *view, struct chain *chain)
+{
+    int64_t offset = chain->start_offset;
+    const struct remote_segment *segment;
+    while ((segment = remote_log_find_next(view->remote, view->log.lineage, &offset)) != NULL &&
+           segment->start_offset <= MAX(chain->end_offset, view->log.local_start)) {
+        add_link(chain, segment, offset);
+    }
+}
+
 struct chain_plan chain_plan(const struct tier_view *view)
 {
+    ASSERT(view->role == TIER_ROLE_LEADER && view->backup.is_tracked);
+    ASSERT(view->mode != TIER_MODE_ATTACHED);
     int64_t offset = view->log.start;
     struct chain_plan plan = {.chain = {.start_offset = offset, .end_offset = offset},
                               .is_describable = true,
                               .copy_offset = -1};
     if (tier_mode_mirrors_log(view->mode)) {
         plan_mirror(view, &plan);
-        return plan;
+    } else {
+        plan_tiered_chain(view, &plan.chain);
     }
-    /* A gap that the next copy will fill ends the chain. A restore reports any other. */
-    const struct remote_segment *segment;
-    while ((segment = remote_log_find_next(view->remote, view->log.lineage, &offset)) != NULL &&
-           segment->start_offset <= MAX(plan.chain.end_offset, view->log.local_start)) {
-        add_link(&plan.chain, segment, offset);
-    }
+    const struct chain *chain = &plan.chain;
+    ASSERT(view->log.start <= chain->start_offset && chain->start_offset <= chain->end_offset);
+    ASSERT(chain->count == 0 || (chain->end_offset == chain->items[chain->count - 1].valid_end &&
+                                 chain->end_offset <= view->log.lineage.end_offset));
     return plan;
 }
 

@@ -126,6 +126,7 @@ static void plan_uploads(const struct tier_view *view, struct upload_plan *plan)
         plan_leader_upload(view, plan);
     }
     if (plan->kind == UPLOAD_LOCAL) {
+        ASSERT(plan->local.is_closed && !plan->rolls_log);
         plan->obstacle = find_obstacle(view);
     } else if (view->role == TIER_ROLE_LEADER && view->is_taking_over) {
         plan_take_over(view, plan);
@@ -148,6 +149,10 @@ static void plan_deletions(const struct tier_view *view, struct deletion_plan *p
 
 struct tier_plan tier_plan(const struct tier_view *view)
 {
+    /* Until its first review, a replica has no metadata on which it could act as a leader. */
+    ASSERT(view->mode != TIER_MODE_ATTACHED || view->role != TIER_ROLE_LEADER);
+    ASSERT(!view->may_delete || !tier_mode_has_replica(view->mode) ||
+           view->role == TIER_ROLE_LEADER);
     struct tier_plan plan = {.upload.rebuild_offset = view->damage.rebuild_offset};
     if (tier_mode_has_replica(view->mode) && !view->log.config->remote_copy_disabled) {
         plan_uploads(view, &plan.upload);

@@ -155,6 +155,7 @@ static const struct unfinished_copy *find_unfinished(const struct tier_view *vie
 
 bool retention_is_obsolete(const struct tier_view *view, const struct remote_segment *segment)
 {
+    ASSERT(view->may_delete);
     if (segment->state == REMOTE_DELETE_STARTED) {
         return true;
     }

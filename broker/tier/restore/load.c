@@ -27,6 +27,7 @@ static bool has_pending_writes(const struct log *log)
 
 static void append_restored(struct partition_restore *r, const uint8_t *data, size_t size)
 {
+    ASSERT(!r->status.is_done); /* Clients and other partitions rely on a reported log. */
     struct buf *buf = buf_copy(data, size);
     if (r->attempt.error == ERR_NONE) {
         r->attempt.error =
@@ -132,6 +133,7 @@ static void end_transactions(struct partition_restore *r)
 /* Describes a segment as one of the restored partition, with the source's key. */
 static struct remote_segment describe_borrowed(struct restore_attempt *a, int32_t index)
 {
+    ASSERT(index >= 0 && index < a->plan.description.segments.count);
     const struct backup_partition_segment *in = &a->plan.description.segments.items[index];
     struct epoch_entry *epochs = arena_array(&a->arena, (size_t)in->epochs.count, sizeof *epochs);
     for (int32_t i = 0; i < in->epochs.count; i++) {
@@ -175,6 +177,7 @@ static void download_segments(struct partition_restore *r);
 static void omit_damaged(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
+    ASSERT(r->topic.on_gap != RESTORE_GAP_FAIL); /* Only the operator may accept a loss. */
     a->plan.omission = arena_printf(&a->arena, "%s%s%.600s", a->text.text,
                                     a->plan.omission[0] != 0 ? "; " : "", a->plan.omission);
     if (r->topic.on_gap == RESTORE_GAP_KEEP_AFTER) {
@@ -193,6 +196,8 @@ static void append_block(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
     struct log *log = r->target.log;
+    ASSERT(a->next_index >= a->borrowed_count &&
+           a->next_index < a->plan.description.segments.count);
     int64_t valid_end = a->plan.description.segments.items[a->next_index].valid_end;
     size_t first = 0;
     size_t at = 0;
@@ -299,6 +304,9 @@ static void borrow_segments(struct partition_restore *r)
 static void begin_borrowing(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
+    ASSERT(a->borrowed_count <= a->plan.description.segments.count);
+    ASSERT(a->state.end_offset ==
+           a->plan.description.segments.items[a->borrowed_count - 1].valid_end);
     a->remote = remote_log_open(r->tier->metadata, wire_str_dup(&a->arena, r->topic.name),
                                 &r->target.topic_id, r->target.partition);
     a->writes = arena_array(&a->arena, TIER_BATCH_SEGMENTS, sizeof *a->writes);

@@ -61,6 +61,7 @@ static void send_group(struct partition_restore *r, struct backup_cluster_group 
     ITEMS_NEW(arena, e->request.offsets, MIN(group->offsets.count, OFFSETS_PER_REQUEST));
     FOR_EACH_MUTABLE(out, e->request.offsets.items, e->request.offsets.count) {
         const struct backup_cluster_offset *in = &group->offsets.items[--group->offsets.count];
+        ASSERT(in->partition >= 0 && in->partition < r->topic.partition_count);
         out->partition = in->partition;
         out->offset = MIN(in->offset, r->attempt.end_offsets[in->partition]);
         out->metadata = wire_str(wire_str_dup(arena, in->metadata));
@@ -113,6 +114,7 @@ void restore_commit_offsets(struct partition_restore *restore)
 {
     restored_topic *topic = &restore->topic;
     struct restore_attempt *a = &restore->attempt;
+    ASSERT(restore->target.partition == 0 && restore->status.is_done);
     if (!restore_take_slot(restore, false)) {
         return;
     }

@@ -24,12 +24,14 @@ struct restore_task {
 
 static void free_attempt(struct partition_restore *r)
 {
+    ASSERT(!r->has_job); /* The job uses the attempt. */
     for (int i = 0; r->attempt.writes != NULL && i < TIER_BATCH_SEGMENTS; i++) {
         remote_request_cancel(&r->attempt.writes[i].request);
     }
     log_remote_state_free(&r->attempt.state);
     rpc_cancel_entries(&r->offset_entries);
     if (r->attempt.slot_count != NULL) {
+        ASSERT(*r->attempt.slot_count > 0);
         --*r->attempt.slot_count;
     }
     remote_log_close(r->attempt.remote);
@@ -42,6 +44,7 @@ bool restore_take_slot(struct partition_restore *restore, bool is_download)
 {
     struct tier *tier = restore->tier;
     int32_t *count = is_download ? &tier->restore_counts.downloads : &tier->restore_counts.attempts;
+    ASSERT(restore->attempt.slot_count == NULL);
     if (*count >= (is_download ? memory_plan_value(tier->config.settings, PLANNED_RESTORE_DOWNLOADS)
                                : RESTORE_ATTEMPTS_MAX)) {
         return false;
@@ -60,6 +63,7 @@ void restore_continue(struct partition_restore *restore, restore_step *step)
 
 void restore_end_operation(struct partition_restore *restore, const char *failure)
 {
+    ASSERT(restore->pending_count > 0);
     if (failure != NULL) {
         restore->attempt.error = ERR_FAIL(&restore->attempt.text, ERR_IO, "%s", failure);
     }
@@ -95,6 +99,7 @@ void restore_run_job(struct partition_restore *restore, restore_job *job, restor
     static const struct env_task_ops ops = {run_restore_task, finish_restore_task,
                                             release_restore_task};
     struct restore_task *task = env_task_new(sizeof *task, &restore->tier->tasks, &ops);
+    ASSERT(!restore->has_job && !restore->is_stopped && restore->attempt.slot_count != NULL);
     task->restore = restore;
     task->job = job;
     restore->has_job = true;
@@ -181,6 +186,7 @@ static void await_topic(struct partition_restore *r)
 
 void restore_finish_attempt(struct partition_restore *restore)
 {
+    ASSERT(restore->pending_count == 0 && restore->attempt.error == ERR_NONE);
     free_attempt(restore);
     tier_reset_backoff(&restore->backoff);
     restore_continue(restore, await_topic);
