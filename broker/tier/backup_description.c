@@ -14,6 +14,7 @@
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
 enum { PRODUCER_ID_MARGIN = 1000000 };
+enum { COMPACTION_DELAY_MAX_MS = 3600000 };
 
 enum description_step { STEP_NONE, STEP_LOAD, STEP_REPLAY, STEP_WRITE, STEP_DELETE };
 
@@ -28,16 +29,6 @@ struct description_task {
     enum err error;
     struct err_text text;
 };
-
-struct description *description_of(const struct tiered_partition *partition)
-{
-    struct description *description = partition->description;
-    if (description == NULL || description->is_retired) {
-        return NULL;
-    }
-    struct tiered_replica_state state = partition->ops->state(partition->replica);
-    return state.is_leader && state.leader_epoch == description->cursor.epoch ? description : NULL;
-}
 
 void description_free(struct tiered_partition *partition)
 {
@@ -85,7 +76,7 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
                              int64_t clean_offset, const struct log_export *files,
                              struct open_transactions *open)
 {
-    struct description *description = description_of(partition);
+    struct description *description = tiered_partition_description(partition);
     if (description == NULL) {
         return;
     }
@@ -183,18 +174,53 @@ static bool is_last_trace(const struct description *description)
     return false;
 }
 
-/* The caller zeroes `chain`, and frees its items. */
-static enum description_step plan_step(struct description *description, struct chain *chain)
+static bool may_describe(const struct tiered_partition *partition)
+{
+    return tiered_partition_description(partition) != NULL &&
+           tiered_partition_may_delete(partition) && log_last_stable_known(partition->log) &&
+           image_partition_of(partition->tier->config.image, &partition->key.topic_id,
+                              partition->key.partition) != NULL;
+}
+
+/* Plans the chain, and does what its completion needs. Returns true if it may be described. */
+static bool prepare_chain(struct description *description, struct chain *chain)
 {
     struct tiered_partition *partition = description->partition;
-    const struct image *image = partition->tier->config.image;
+    struct tier_view view = tiered_partition_view(partition);
+    struct chain_plan plan = chain_plan(&view);
+    *chain = plan.chain;
+    description->copy_offset = plan.copy_offset;
+    if (plan.rolls_log) {
+        log_roll(partition->log);
+    }
+    if (tier_mode_mirrors_log(partition->mode)) {
+        log_delay_compaction(partition->log, plan.delays_compaction ? COMPACTION_DELAY_MAX_MS : 0);
+    }
+    return plan.is_describable;
+}
+
+/* Returns STEP_WRITE if the transactions at the end of the chain are known, or else STEP_REPLAY. */
+static enum description_step prepare_transactions(struct description *description,
+                                                  const struct chain *chain)
+{
+    if (description->at_end.offset != chain->end_offset &&
+        description->uploaded.offset == chain->end_offset) {
+        move_transactions(&description->at_end, &description->uploaded);
+    }
+    find_outcomes(description);
+    return chain->count == 0 || description->at_end.offset == chain->end_offset ? STEP_WRITE
+                                                                                : STEP_REPLAY;
+}
+
+/* Returns the step that is due. The caller zeroes `chain`, and frees its items. */
+static enum description_step prepare_step(struct description *description, struct chain *chain)
+{
+    struct tiered_partition *partition = description->partition;
     description->copy_offset = -1;
     if (description->is_retired) {
         return description->is_to_be_deleted ? STEP_DELETE : STEP_NONE;
     }
-    if (description_of(partition) == NULL || !tiered_partition_may_delete(partition) ||
-        !log_last_stable_known(partition->log) ||
-        image_partition_of(image, &partition->key.topic_id, partition->key.partition) == NULL) {
+    if (!may_describe(partition)) {
         return STEP_NONE;
     }
     int64_t now_ms = env_now_ms(partition->tier->env);
@@ -212,18 +238,11 @@ static enum description_step plan_step(struct description *description, struct c
             "lost. Restore the topic under another name, or delete those records");
         return STEP_NONE;
     }
-    if (description->is_loaded || (!partition->mirrors_log && !has_loss)) {
-        if (!chain_plan(description, chain)) {
+    if (description->is_loaded || (!tier_mode_mirrors_log(partition->mode) && !has_loss)) {
+        if (!prepare_chain(description, chain)) {
             return STEP_NONE;
         }
-        if (description->at_end.offset != chain->end_offset &&
-            description->uploaded.offset == chain->end_offset) {
-            move_transactions(&description->at_end, &description->uploaded);
-        }
-        find_outcomes(description);
-        bool has_transactions =
-            chain->count == 0 || description->at_end.offset == chain->end_offset;
-        step = has_transactions ? STEP_WRITE : STEP_REPLAY;
+        step = prepare_transactions(description, chain);
         due_ms = MAX(due_ms, write_due_ms(description, chain));
     }
     if (due_ms > now_ms && due_ms < INT64_MAX) {
@@ -236,7 +255,7 @@ void description_review(struct tiered_partition *partition)
 {
     struct description *description = partition->description;
     struct chain chain = {0};
-    if (description != NULL && plan_step(description, &chain) != STEP_NONE &&
+    if (description != NULL && prepare_step(description, &chain) != STEP_NONE &&
         !description->is_running && list_empty(&description->node)) {
         list_push(&partition->tier->descriptions.waiting, &description->node);
     }
@@ -246,7 +265,7 @@ void description_review(struct tiered_partition *partition)
 void description_update_role(struct tiered_partition *partition)
 {
     struct description *description = partition->description;
-    if (description != NULL && description_of(partition) == NULL) {
+    if (description != NULL && tiered_partition_description(partition) == NULL) {
         description->is_retired = true;
         description->is_to_be_deleted &= partition->log == NULL;
         if (description->is_running || description->is_to_be_deleted) {
@@ -274,6 +293,7 @@ void description_update_role(struct tiered_partition *partition)
 static void end_step(struct description *description, enum err error, struct err_text *text)
 {
     struct tiered_partition *partition = description->partition;
+    ASSERT(description->is_running && partition->tier->descriptions.running_count > 0);
     description->is_running = false;
     partition->tier->descriptions.running_count--;
     tiered_partition_wake(partition);
@@ -331,6 +351,7 @@ static void adopt_content(struct description *description, const struct backup_p
 {
     struct chain *chain = &description->stored;
     struct open_transactions *open = &description->at_end;
+    ASSERT(!description->is_loaded && chain->count == 0); /* A write is newer than any read. */
     *chain = (struct chain){.end_offset = content->end_offset,
                             .mapped_offset = content->mapped_offset,
                             .clean_offset = content->clean_offset};
@@ -362,6 +383,7 @@ static void description_finished(void *ctx)
     if (task->error != ERR_NONE) {
         tier_note_store_error(description->partition->tier);
     } else if (task->step == STEP_WRITE) {
+        ASSERT(description->is_in_doubt); /* That has protected the segments during the write. */
         mem_free(description->stored.items);
         description->stored = task->chain;
         task->chain.items = NULL;
@@ -393,6 +415,7 @@ static void describe_segment(const struct remote_segment *segment, int64_t valid
 {
     struct wire_bytes custom = segment->custom_metadata;
     custom.data = custom.size > 0 ? arena_dup(arena, custom.data, (size_t)custom.size) : NULL;
+    ASSERT(segment->state == REMOTE_COPY_FINISHED && segment->epoch_count > 0);
     *out = (struct backup_partition_segment){.id = segment->id,
                                              .start_offset = segment->start_offset,
                                              .end_offset = segment->end_offset,
@@ -419,6 +442,11 @@ static void describe_partition(struct description_task *task)
     int64_t last_id = image_next_producer_id(image) - 1;
     struct arena *arena = &task->arena;
     struct backup_partition *out = &task->content;
+    ASSERT(partition->synced_epoch == task->description->cursor.epoch);
+    ASSERT(task->chain.count == 0 || open->offset == task->chain.end_offset);
+    ASSERT(!tier_mode_mirrors_log(partition->mode) ||
+           task->chain.end_offset >=
+               MAX(task->chain.mapped_offset, task->description->min_end_offset));
     *out = (struct backup_partition){
         .time_ms = env_timestamp_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
@@ -454,7 +482,9 @@ static void start_step(struct description *description)
                                             description_release};
     struct tier *tier = description->partition->tier;
     struct chain chain = {0};
-    enum description_step step = plan_step(description, &chain);
+    enum description_step step = prepare_step(description, &chain);
+    ASSERT(!description->is_running);
+    ASSERT(step == STEP_NONE || description->is_retired == (step == STEP_DELETE));
     description->is_running = step != STEP_NONE;
     tier->descriptions.running_count += description->is_running;
     if (step == STEP_REPLAY) {
@@ -468,11 +498,12 @@ static void start_step(struct description *description)
         return;
     }
     struct description_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+    enum tier_mode mode = description->partition->mode;
     task->description = description;
     task->step = step;
     task->chain = chain;
-    task->is_load_optional = step == STEP_LOAD && description->partition->mirrors_log &&
-                             log_configuration(description->partition->log)->tiered;
+    task->is_load_optional =
+        step == STEP_LOAD && (mode == TIER_MODE_BECOMING_TIERED || mode == TIER_MODE_OVERLAPPING);
     if (step == STEP_WRITE) {
         describe_partition(task);
         description->is_in_doubt = true;

@@ -5,17 +5,12 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
+#include "broker/tier/plan/plan.h"
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
 
 enum {
-    /* How long a request of another broker is assumed to remain in transit after that broker has
-     * stopped sending. */
-    TIER_TRANSIT_MS = 10000,
-    /* The most segments that one deletion covers, and the most unfinished copies that a partition
-     * tracks. */
-    TIER_BATCH_SEGMENTS = 100,
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
     TIER_SCRUBBERS = 2,
     TIER_REREAD_BYTES_PER_MS = 100, /* For suspect and corrupt segments: 8.6 GB per day. */
@@ -41,35 +36,6 @@ struct job_slots {
 struct tiered_key {
     struct uuid topic_id;
     int32_t partition;
-};
-
-/* A replica's remote segments, as of the partition's last review. */
-struct remote_summary {
-    int64_t covered_end; /* The next offset to copy. */
-    int64_t end_offset;  /* -1 if there is no segment. */
-    int64_t bytes;
-    int64_t segments;
-    int64_t obsolete_bytes;
-    int64_t obsolete_segments;
-};
-
-/* A segment in the state COPY_STARTED that this broker is not copying. */
-struct unfinished_copy {
-    struct uuid id;
-    int64_t since_ms; /* The last time at which its uploader may have been at work. */
-};
-
-/* The offsets that lack an intact remote copy, as of the partition's last review. */
-struct remote_damage {
-    struct log_damage *ranges;
-    size_t count;
-    int64_t repair_offset;   /* The first one that the replica is to copy, or -1. */
-    int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
-    /* Where and when the leader next tries to rebuild a segment from its log object. */
-    int64_t rebuild_offset;
-    int64_t rebuild_after_ms;
-    int64_t source_until_ms; /* A follower does so until then, for its recovering leader. */
-    bool checks_last_remote; /* The segment before the local log is due for a check. */
 };
 
 /* A follower's wait to discard its whole log. */
@@ -124,11 +90,10 @@ struct tiered_partition {
     struct log *log;
     const struct tiered_replica_ops *ops;
     void *replica;
-    bool was_leader;      /* At the last review with a replica. */
-    bool saw_removal;     /* The replica was detached by an ordinary change of the metadata. */
+    enum tier_mode mode;          /* Only tiered_partition_set_mode() changes these two. */
+    enum tier_mode reviewed_mode; /* At the last review with a replica, which it outlasts. */
+    bool was_leader;              /* At the last review with a replica. */
     bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
-    bool mirrors_log;     /* See chain_must_mirror_log(), as of the last review. */
-    bool was_untiered;    /* The log has been mirrored ever since it was not tiered. */
     bool is_taking_over;  /* The leader copies the borrowed segments. */
     int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
     int32_t synced_epoch; /* The same for the last successful one, or -1. */
@@ -272,7 +237,7 @@ struct tier {
                      (tiered)->key.partition, "%s-%d: " format, (tiered)->remote->topic,           \
                      (tiered)->key.partition, __VA_ARGS__)
 
-/* tier.c */
+/* jobs.c */
 /* Runs a task of tier->tasks on a queue of its own. */
 void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task);
 /* Reports a failed call to the object store, which is then checked until it works. */
@@ -281,9 +246,6 @@ void tier_note_store_error(struct tier *tier);
 void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message);
 void tier_reset_backoff(struct backoff *backoff);
 struct tier_failure tier_failure_of(const struct backoff *backoff);
-/* The result borrows from both arguments. */
-struct remote_location tier_locate(const struct remote_log *log,
-                                   const struct remote_segment *segment);
 
 /* partition.c */
 struct tiered_partition *tier_find_partition(const struct tier *tier, const struct uuid *topic_id,
@@ -291,8 +253,8 @@ struct tiered_partition *tier_find_partition(const struct tier *tier, const stru
 /* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
 struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
                                             const struct uuid *topic_id, int32_t partition);
-/* Starts the work that is due. May free the partition. */
-void tiered_partition_review(struct tiered_partition *partition);
+/* The transition must be listed in plan/mode.h. Set or clear partition->log first. */
+void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode);
 /* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review
  * asks again. */
 void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms);
@@ -304,14 +266,31 @@ bool tiered_partition_leads(const struct tiered_partition *partition);
 /* Returns true if the replica also has a session with the controller. Without one, an unclean
  * election may have replaced it, and its retention settings may be outdated. */
 bool tiered_partition_may_delete(const struct tiered_partition *partition);
-void tiered_partition_free(struct tiered_partition *partition);
 /* Requires a replica. The result is valid until its log changes. */
 struct remote_lineage tier_lineage(const struct tiered_partition *partition);
+/* Returns true while a follower waits for verification_may_discard(). */
+bool tiered_partition_is_discarding(const struct tiered_partition *partition);
+/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
+struct description *tiered_partition_description(const struct tiered_partition *partition);
+/* The result borrows from both arguments. */
+struct remote_location tier_locate(const struct remote_log *log,
+                                   const struct remote_segment *segment);
+
+/* facts.c */
+/* Returns the partition's current facts, without the permission to delete. */
+struct tier_view tiered_partition_view(const struct tiered_partition *partition);
+/* Calls tier_plan() with them. `may_delete` requires tiered_partition_may_delete() or
+ * tier_owns_orphan(). */
+struct tier_plan tiered_partition_plan(const struct tiered_partition *partition, bool may_delete);
+
+/* review.c */
+/* Starts the work that is due. May free the partition. */
+void tiered_partition_review(struct tiered_partition *partition);
+void tiered_partition_free(struct tiered_partition *partition);
 
 /* copy.c */
-/* Queues a copy of the leader's next segment, or of one that a follower must replace, if that is
- * due. */
-void copy_review(struct tiered_partition *partition);
+/* Rolls the log and queues a copy, as far as the plan asks for that and no backoff prevents it. */
+void copy_review(struct tiered_partition *partition, const struct upload_plan *plan);
 /* Stops the partition's copy, if any. One that is uploading ends later. */
 void copy_cancel(struct tiered_partition *partition);
 /* Frees the partition's copy, if any, which no job may be using. */
@@ -322,34 +301,25 @@ bool copy_is_running(const struct tiered_partition *partition, const struct uuid
 void copy_dispatch(struct tier *tier);
 void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
 
-/* retention.c */
-/* Updates the summary of the replica's remote segments, except for the obsolete ones. */
-void retention_summarize(struct tiered_partition *partition);
-/* Returns the log start offset that the leader should have. It is never below the current one. */
-int64_t retention_start_offset(const struct tiered_partition *partition);
+/* orphan.c */
 /* Returns true if the partition's topic was deleted or is no longer tiered, according to an image
  * that may be stale. */
-bool retention_is_orphan(const struct tier *tier, const struct remote_log *log);
+bool tier_is_orphan(const struct tier *tier, const struct remote_log *log);
 /* The next three functions may run on any thread. `configs` and `text` are NULL if not set. */
-bool retention_is_orphan_in(const struct tier *tier, const struct image *image,
-                            const struct uuid *topic_id);
+bool tier_is_orphan_in(const struct tier *tier, const struct image *image,
+                       const struct uuid *topic_id);
 /* Returns true if a topic with these configs is tiered or has a backup target. */
-bool retention_is_backed_up(const struct tier *tier, const struct image_configs *configs);
+bool tier_is_backed_up(const struct tier *tier, const struct image_configs *configs);
 /* Returns true if a boolean topic config, whose default is false, has exactly this value. */
-bool retention_config_equals(const struct tier *tier, const char *name, const char *text,
-                             bool wanted);
+bool tier_config_equals(const struct tier *tier, const char *name, const char *text, bool wanted);
 /* Returns true if the partition has no replica here, and this broker should delete its segments. */
-bool retention_owns_orphan(const struct tiered_partition *partition);
-/* Updates partition->unfinished. Call it at each review of a broker that may delete segments. */
-void retention_track_unfinished(struct tiered_partition *partition);
-/* Returns true if the segment should be deleted. Requires tiered_partition_leads() or
- * retention_owns_orphan(). */
-bool retention_is_obsolete(const struct tiered_partition *partition,
-                           const struct remote_segment *segment);
+bool tier_owns_orphan(const struct tiered_partition *partition);
 
 /* deletion.c */
-/* Queues a deletion if the partition has obsolete segments. Requires the same. */
-void deletion_review(struct tiered_partition *partition);
+/* Updates partition->unfinished. A review that may delete segments calls it before it plans. */
+void deletion_track_unfinished(struct tiered_partition *partition);
+/* Queues a deletion if the plan has obsolete segments. */
+void deletion_review(struct tiered_partition *partition, const struct deletion_plan *plan);
 /* Ends the deletions that were begun for topics which are tiered again. */
 void deletion_apply_image(struct tier *tier);
 void deletion_dispatch(struct tier *tier);
@@ -426,10 +396,6 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
 void remote_damage_review(struct tiered_partition *partition);
 /* Returns true if the local log has offsets without an intact remote copy. */
 bool remote_damage_has_local_copy(const struct tiered_partition *partition);
-/* Returns the first damaged segment from *offset on whose records are not local, and advances
- * *offset past it. After the last one, returns NULL and resets *offset. */
-const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
-                                                     int64_t *offset);
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 /* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset
@@ -451,7 +417,6 @@ int64_t verification_end(const struct tiered_partition *partition);
  * record. Otherwise checks and copies run, for as long as the call is repeated every second.
  * Segments that local damage makes impossible to export are exempt. */
 bool verification_may_discard(struct tiered_partition *partition);
-bool verification_is_discarding(const struct tiered_partition *partition);
 /* Reports whether the local segment at `base_offset` could be exported for a copy. */
 void verification_note_export(struct tiered_partition *partition, int64_t base_offset,
                               bool succeeded);
@@ -485,10 +450,6 @@ bool start_recovery_is_pending(const struct tiered_partition *partition);
 void start_recovery_review_saved_start(struct tiered_partition *partition);
 
 /* restore/take_over.c */
-/* Returns true if the segment is borrowed, and the log has an intact copy under its own key. */
-bool take_over_has_copied(const struct remote_log *log, const struct remote_segment *segment);
-/* Returns the next borrowed segment that the replica should copy, or NULL. */
-const struct remote_segment *take_over_next(const struct tiered_partition *partition);
 /* Counts a leader's borrowed segments. Returns why a requested take-over is failing, or NULL. */
 const char *take_over_update(struct tiered_partition *partition, bool is_requested,
                              int32_t *borrowed_count);
