@@ -294,6 +294,17 @@ static void on_registration_lost(struct broker *broker, enum kafka_error error)
     arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
 }
 
+/* Controllers that had started without their disks did not know this broker, but its own do. */
+static void confirm_registration(struct broker *broker)
+{
+    if (broker->registration.phase == REGISTRATION_LOST) {
+        env_info(broker->env, "broker %d: the active controller accepts its registration again",
+                 broker->node_id);
+        broker->registration.phase = REGISTRATION_LIVE;
+        dir_assignments_report(broker);
+    }
+}
+
 static void on_heartbeat(void *ctx, const void *body)
 {
     struct broker *broker = ctx;
@@ -304,6 +315,7 @@ static void on_heartbeat(void *ctx, const void *body)
     bool fenced = response->is_fenced;
     if (error == KAFKA_NONE) {
         hung_disks_on_response(broker, self->request.call.request, response);
+        confirm_registration(broker);
     }
     bool replaced = error == KAFKA_STALE_BROKER_EPOCH || error == KAFKA_BROKER_ID_NOT_REGISTERED;
     if (replaced && self->phase >= REGISTRATION_LIVE) {

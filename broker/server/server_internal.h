@@ -42,7 +42,7 @@ enum registration_phase {
     REGISTRATION_FENCED,   /* The broker stays fenced while its partitions open. */
     REGISTRATION_LIVE,     /* The controller has unfenced the broker. */
     /* The broker was unregistered, or another process registered with its id. It must be restarted
-     * to register again. */
+     * to register again, unless a controller accepts a later heartbeat. */
     REGISTRATION_LOST
 };
 

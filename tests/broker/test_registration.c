@@ -505,6 +505,20 @@ static void test_unregistered_combined_node_keeps_running(void **state)
     }
 }
 
+/* The first answer came from controllers that had started without their disks. */
+static void test_accepted_heartbeat_restores_registration(void **state)
+{
+    (void)state;
+    struct fake_voters *t = start_unfenced_broker(17);
+    reject_heartbeat(t, KAFKA_BROKER_ID_NOT_REGISTERED);
+    fake_voters_run(t, 100);
+    assert_int_equal(t->broker->registration.phase, REGISTRATION_LOST);
+    reject_heartbeat(t, KAFKA_NONE);
+    fake_voters_run(t, 100);
+    assert_int_equal(t->broker->registration.phase, REGISTRATION_LIVE);
+    fake_voters_free(t);
+}
+
 /* A broker-only node exits when another process has registered with its node.id. */
 static void test_replaced_broker_exits(void **state)
 {
@@ -626,6 +640,7 @@ int main(void)
         cmocka_unit_test(test_directories_that_fail),
         cmocka_unit_test(test_peer_shutdown_triggers_heartbeat),
         cmocka_unit_test(test_unregistered_combined_node_keeps_running),
+        cmocka_unit_test(test_accepted_heartbeat_restores_registration),
         cmocka_unit_test(test_replaced_broker_exits),
         cmocka_unit_test(test_controller_registration),
         cmocka_unit_test(test_controller_registers_after_restart),
