@@ -321,6 +321,13 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
     *directory = hidden && !held_directory_is_unconfirmed(&replica->assigned_dir)
                      ? offline_dir_id(replica->manager)
                      : uuid_from_number(DIRECTORY_LOST);
+    /* An unmounted disk has no known ID. DIRECTORY_LOST would outlast its return, and no other
+     * broker can take over a sole replica. A log without records has no files to end that state. */
+    if (replica->failure == FAILURE_NO_DIRECTORY && replica->replica_count == 1 &&
+        is_reserved_id(directory, DIRECTORY_LOST) &&
+        !held_directory_is_unconfirmed(&replica->assigned_dir)) {
+        return false;
+    }
     bool unreadable =
         replica->failure == FAILURE_UNREADABLE || replica->failure == FAILURE_UNSUPPORTED;
     return replica->state == REPLICA_FAILED && (hidden || unreadable);

@@ -219,6 +219,7 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
     replica->replica_ids = intern_replace(&replica->manager->shared, replica->replica_ids,
                                           partition->replicas.ids, bytes);
     replica->replica_count = partition->replicas.count;
+    dir_assignment_update(replica); /* A sole replica reports less. */
     FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         if (isr_has(replica, follower->id) && !ids_contain(partition->isr, follower->id)) {
             follower_forget_progress(follower);

@@ -3,6 +3,7 @@
 #include "broker/log/format/gap_index.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -568,6 +569,29 @@ static void test_only_replica_loses_directory(void **state)
         assert_int_equal(brokers_read(t, 1, "t", 0), is_restored ? RECORDS + 1 : 1);
         three_brokers_free(t);
     }
+}
+
+/* The topic has no files and no directory in the metadata when a disk is absent for one start. */
+static void test_new_replica_returns_with_the_disk(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+    struct one_broker *server = brokers_get(t, 1);
+    server->broker->replicas->config.misplaced = NULL; /* The crash precedes the report. */
+    brokers_create_topic(t, "t");
+    struct uuid unassigned = uuid_from_number(DIRECTORY_UNASSIGNED);
+    assert_true(uuid_equal(brokers_partition(t, 1, "t")->directories, &unassigned));
+    brokers_kill(t, 1);
+    sim_disk_fail(server->node, 1U << SIM_OPEN, "/data/b", 1, ERR_IO, true);
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    assert_int_not_equal(brokers_produce_at(t, 1, "t"), KAFKA_NONE);
+    brokers_kill(t, 1);
+    sim_disk_heal(server->node);
+    brokers_start(t, 1);
+    brokers_await_leader(t, 1, "t", true);
+    brokers_produce(t, "t", 1);
+    three_brokers_free(t);
 }
 
 /* An unclean election of the only, corrupt replica starts an empty log and keeps the old files in a
@@ -1172,6 +1196,7 @@ int main(void)
         cmocka_unit_test(test_only_replica_damaged),
         cmocka_unit_test(test_follower_makes_leader_recheck),
         cmocka_unit_test(test_only_replica_unreadable),
+        cmocka_unit_test(test_new_replica_returns_with_the_disk),
         cmocka_unit_test(test_only_replica_loses_directory),
         cmocka_unit_test(test_unclean_election_resets_log),
         cmocka_unit_test(test_unclean_election_on_full_disk),
