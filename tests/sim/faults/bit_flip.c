@@ -16,6 +16,7 @@
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/remote_segments.h"
+#include "tests/sim/faults/missing_disks.h"
 #include "tests/support/replica_access.h"
 
 enum {
@@ -351,6 +352,9 @@ static bool has_same_bytes(const struct flipped_bytes *flip)
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
+    if (missing_disks_is_unmounted(flip->server, flip->path)) {
+        return true; /* The damage returns with the disk. */
+    }
     /* A power failure may undo the renaming of a segment that local retention has deleted. */
     char renamed[sizeof flip->path + sizeof ".deleted"];
     snprintf(renamed, sizeof renamed, "%s.deleted", flip->path);

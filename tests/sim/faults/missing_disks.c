@@ -48,6 +48,16 @@ void missing_disks_stop_substitute(struct server *server)
     RELEASE_AND_NULL(broker_settings_free, server->substitute_settings);
 }
 
+bool missing_disks_is_unmounted(const struct server *server, const char *path)
+{
+    for (size_t i = 0; i < ARRAY_LENGTH(mounts); i++) {
+        if (strncmp(path, mounts[i][0], strlen(mounts[i][0])) == 0) {
+            return sim_disk_exists(server->node, mounts[i][1]);
+        }
+    }
+    return false;
+}
+
 static void mount_disks(void *ctx)
 {
     struct server *server = ctx;

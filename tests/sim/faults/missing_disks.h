@@ -8,5 +8,7 @@
 
 /* Injects these faults until the fault phase ends. */
 void missing_disks_begin(struct simulation *run);
+/* Returns true if `path` is on a disk that the server lacks at the moment. */
+bool missing_disks_is_unmounted(const struct server *server, const char *path);
 /* Stops the process that runs in the server's place, if there is one. */
 void missing_disks_stop_substitute(struct server *server);
