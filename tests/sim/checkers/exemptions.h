@@ -132,6 +132,8 @@
       "If no replica has its first segments, a log starts after them. The run ends.")              \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
+    X(LOST_COMMITTED_SEGMENTS, SKIPPED,                                                            \
+      "A replica whose segments with committed records were all removed has no copy to give up.")  \
     X(OPERATOR_ELECTION, EXCUSED,                                                                  \
       "A partition needs an operator if all its candidates have lost their log directory.")        \
     X(UNDELETE_UNCLEAN_ELECTION, SKIPPED,                                                          \

@@ -146,7 +146,8 @@ static void check_partition(struct loss_checker *self, const char *topic,
             ids_contain(partition->adding, server->id) || run->wiped == server ||
             sim_disk_failed(server->node) + server->data_losses != self->disk_failures[i]) {
             *held_end = 0;
-        } else if (replica != NULL && replica->high_watermark > *held_end) {
+        } else if (replica != NULL && replica->high_watermark > *held_end &&
+                   replica->high_watermark >= log_local_start(replica->log)) {
             *held_end = replica->high_watermark;
         }
         if (replica == NULL || !is_repair_overdue(run)) {
@@ -303,6 +304,14 @@ static bool has_lost_start(const struct simulation *run, const struct replica *r
     return is_lost;
 }
 
+/* A tiered log opens without the first segments that a fault has removed. Retention never moves the
+ * local start past the high watermark. */
+static bool starts_after(const struct replica *replica, int64_t held_end)
+{
+    int64_t start = log_local_start(replica->log);
+    return replica->high_watermark < start && held_end <= start;
+}
+
 static void watch_damaged_replica(struct loss_checker *self, const struct flipped_bytes *flip)
 {
     const struct tracked_log *tracked = checker_log(self->run->checker, flip->tracked);
@@ -319,6 +328,11 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
         self->held_end[flip->server->id - 1][flip->tracked] = 0; /* All its segments are gone. */
     }
     replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
+    int64_t *held_end = &self->held_end[flip->server->id - 1][flip->tracked];
+    if (flip->is_lost && replica != NULL && *held_end > 0 &&
+        exempt(EXEMPT_LOST_COMMITTED_SEGMENTS, starts_after(replica, *held_end))) {
+        *held_end = 0;
+    }
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
     self->has_ended |=
         replica != NULL && exempt(EXEMPT_LOST_LOG_START, has_lost_start(self->run, replica, start));
