@@ -19,6 +19,7 @@
 #include "broker/log/format/commit_point.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_file.h"
+#include "broker/log/load/topic_id_file.h"
 #include "common/base/crc32c.h"
 
 enum { UNREADABLE_MAX_BLOCKS = 64 };
@@ -146,32 +147,51 @@ static enum err write_entries(struct journal_replay *replay, struct segment_entr
     return e;
 }
 
-/* Returns true if the partition still has the topic id that it had when the entry was written. */
-static bool has_same_topic_id(const struct commit_points *points, const struct journal_entry *entry,
-                              struct env_fs *fs, const char *log_path)
+/* Returns ERR_STALE unless partition.metadata still has its copy, which no other broker keeps. */
+static enum err check_id_copy(struct env_fs *fs, const char *log_path, struct err_text *text)
 {
     LOCAL_BYTES(content);
     AUTO_FREE char *path = path_join(log_path, PARTITION_METADATA_FILE);
     enum checked_state state = CHECKED_ABSENT;
-    struct uuid topic_id = uuid_zero();
-    uint32_t name_crc = commit_point_of(entry->partition, 0, 0, NULL).name_crc;
-    return checked_file_read(fs, path, &content, &state, NULL) == ERR_NONE && content.size > 0 &&
-           partition_metadata_parse(content.data, content.size, &topic_id, NULL) == ERR_NONE &&
-           ARRAY_ANY(point, points->items, points->count,
-                     point->name_crc == name_crc && point->marker == entry->marker &&
-                         uuid_equal(&point->topic_id, &topic_id));
+    RETURN_IF_ERROR(checked_file_read(fs, path, &content, &state, text));
+    return state == CHECKED_UNVERIFIED || content.size == 0 ? ERR_STALE : ERR_NONE;
 }
 
-static bool has_later_segment(struct segment_entries entries, struct env_fs *fs,
-                              const char *log_path)
+/* Returns ERR_STALE if the topic may have been created again since the entry was written. A broker
+ * that creates a topic writes its id before any record, so a missing id is not such a sign. Commit
+ * points of only other markers are from another time than the journal. */
+static enum err check_same_topic(const struct commit_points *points,
+                                 const struct journal_entry *entry, struct env_fs *fs,
+                                 const char *log_path, struct err_text *text)
+{
+    uint32_t name_crc = commit_point_of(entry->partition, 0, 0, NULL).name_crc;
+    bool has_other_marker = false;
+    FOR_EACH(point, points->items, points->count) {
+        if (point->name_crc != name_crc || uuid_is_zero(&point->topic_id)) {
+            continue;
+        }
+        if (point->marker == entry->marker) {
+            bool matches = false;
+            RETURN_IF_ERROR(
+                topic_id_file_match(fs, log_path, &point->topic_id, false, &matches, text));
+            return matches ? ERR_NONE : ERR_STALE;
+        }
+        has_other_marker = true;
+    }
+    return has_other_marker ? ERR_STALE : check_id_copy(fs, log_path, text);
+}
+
+/* Returns ERR_STALE if another segment begins among the entries' offsets. */
+static enum err check_not_rolled(struct segment_entries entries, struct env_fs *fs,
+                                 const char *log_path, struct err_text *text)
 {
     struct offset_list bases = {0};
+    enum err e = segment_list_offsets(fs, log_path, SEGMENT_RECORDS, &bases, text);
     bool has_later =
-        segment_list_offsets(fs, log_path, SEGMENT_RECORDS, &bases, NULL) != ERR_NONE ||
         ARRAY_ANY(base, bases.items, bases.count,
                   *base > entries.first->base_offset && *base < entries.end[-1].end_offset);
     mem_free(bases.items);
-    return has_later;
+    return e == ERR_NONE && has_later ? ERR_STALE : e;
 }
 
 static void note_epoch(void *epoch, const struct scanned_batch *found)
@@ -179,10 +199,10 @@ static void note_epoch(void *epoch, const struct scanned_batch *found)
     *(int32_t *)epoch = found->batch.partition_leader_epoch;
 }
 
-/* Returns true if the intact batches of the file end where a batch of the entries begins, in
- * position, offset and leader epoch. */
-static bool continues_segment(struct segment_entries entries, struct env_fs *fs,
-                              struct env_file *file)
+/* Returns ERR_STALE unless the intact batches of the file end where a batch of the entries begins,
+ * in position, offset and leader epoch. */
+static enum err check_continuation(struct segment_entries entries, struct env_fs *fs,
+                                   struct env_file *file, struct err_text *text)
 {
     int64_t size = 0;
     int32_t epoch = -1;
@@ -193,48 +213,56 @@ static bool continues_segment(struct segment_entries entries, struct env_fs *fs,
         .index_interval_bytes = INT32_MAX,
         .on_batch = note_epoch,
         .ctx = &epoch};
-    enum err e = env_fs_size(fs, file, &size, NULL);
-    e = e == ERR_NONE ? segment_scan(fs, file, size, &options, &summary, NULL) : e;
+    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
+    enum err e = segment_scan(fs, file, size, &options, &summary, text);
     index_free(&summary.index);
+    if (e != ERR_NONE && e != ERR_CORRUPT) {
+        return e == ERR_UNSUPPORTED ? ERR_STALE : e;
+    }
     const struct journal_entry *entry = ARRAY_FIND(
         item, entries.first, (size_t)(entries.end - entries.first),
         item->position <= summary.size && summary.size < item->position + (int64_t)item->size);
     size_t at = entry != NULL ? (size_t)(summary.size - entry->position) : 0;
-    return (e == ERR_NONE || e == ERR_CORRUPT) && entry != NULL &&
-           batch_parse(entry->data + at, entry->size - at, &next, NULL) == ERR_NONE &&
-           next.base_offset >= summary.end_offset && next.partition_leader_epoch >= epoch;
+    bool continues = entry != NULL &&
+                     batch_parse(entry->data + at, entry->size - at, &next, NULL) == ERR_NONE &&
+                     next.base_offset >= summary.end_offset && next.partition_leader_epoch >= epoch;
+    return continues ? ERR_NONE : ERR_STALE;
 }
 
-static bool has_all_entries(struct segment_entries entries, struct env_fs *fs,
-                            struct env_file *file)
+static enum err compare_entries(struct segment_entries entries, struct env_fs *fs,
+                                struct env_file *file, bool *has_all, struct err_text *text)
 {
-    for (const struct journal_entry *entry = entries.first; entry < entries.end; entry++) {
+    *has_all = true;
+    for (const struct journal_entry *entry = entries.first; *has_all && entry < entries.end;
+         entry++) {
         size_t got = 0;
         AUTO_FREE uint8_t *stored = mem_alloc(entry->size);
-        if (env_fs_read(fs, file, stored, entry->size, entry->position, &got, NULL) != ERR_NONE ||
-            got != entry->size || memcmp(stored, entry->data, got) != 0) {
-            return false;
-        }
+        RETURN_IF_ERROR(env_fs_read(fs, file, stored, entry->size, entry->position, &got, text));
+        *has_all = got == entry->size && memcmp(stored, entry->data, got) == 0;
     }
-    return true;
+    return ERR_NONE;
 }
 
-/* Decides about entries whose marker file is missing. If another broker has run but left the log as
- * it was, they only restore records that it could have found in the page cache. */
-static bool applies_without_marker(const struct journal_replay *replay,
-                                   const struct commit_points *points,
-                                   struct segment_entries entries, struct env_fs *fs,
-                                   const char *log_path)
+/* Returns ERR_STALE if entries whose marker file is missing do not apply. If another broker has run
+ * but left the log as it was, they only restore records that it could have found in the page cache.
+ * A failed read decides nothing, so it is an error, and the next start tries again. */
+static enum err check_without_marker(const struct journal_replay *replay,
+                                     const struct commit_points *points,
+                                     struct segment_entries entries, struct env_fs *fs,
+                                     const char *log_path, struct err_text *text)
 {
     LOCAL_FILE(file);
-    if (segment_open_file(fs, log_path, entries.first->base_offset, ".log", ENV_OPEN_READ, &file,
-                          NULL) != ERR_NONE) {
-        return false;
+    bool has_all = false;
+    enum err e = segment_open_file(fs, log_path, entries.first->base_offset, ".log", ENV_OPEN_READ,
+                                   &file, text);
+    RETURN_IF_ERROR(e == ERR_NOT_FOUND ? ERR_STALE : e);
+    RETURN_IF_ERROR(compare_entries(entries, fs, file, &has_all, text));
+    if (has_all || replay->follows_clean_shutdown) {
+        return has_all ? ERR_NONE : ERR_STALE;
     }
-    return has_all_entries(entries, fs, file) ||
-           (!replay->follows_clean_shutdown &&
-            has_same_topic_id(points, entries.first, fs, log_path) &&
-            !has_later_segment(entries, fs, log_path) && continues_segment(entries, fs, file));
+    RETURN_IF_ERROR(check_same_topic(points, entries.first, fs, log_path, text));
+    RETURN_IF_ERROR(check_not_rolled(entries, fs, log_path, text));
+    return check_continuation(entries, fs, file, text);
 }
 
 /* Retention deletes a segment only after a later one has begun. */
@@ -259,8 +287,8 @@ static enum err replay_segment(struct journal_replay *replay, const struct commi
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
     enum err e = journal_check_marker(fs, path, first->marker, text);
-    if (e == ERR_STALE && applies_without_marker(replay, points, entries, fs, path)) {
-        e = ERR_NONE;
+    if (e == ERR_STALE) {
+        e = check_without_marker(replay, points, entries, fs, path, text);
     }
     if (e == ERR_NONE) {
         e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);

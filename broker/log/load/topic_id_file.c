@@ -1,32 +1,36 @@
 /* Checks and repairs partition.metadata when a log is opened. */
 #include "broker/log/load/topic_id_file.h"
 
-/* Returns how many more characters of the topic id in a damaged file match `id` than differ. */
-static int compare_damaged_id(const struct survey *survey, const char *name, const char *id)
+/* Adds how many more characters of the topic id in a file match `id` than differ. */
+static enum err compare_id(struct env_fs *fs, const char *log_path, const char *name,
+                           const char *id, int *balance, struct err_text *text)
 {
     enum { LIMIT_BYTES = 4096 };
     static const char key[] = "id: ";
     LOCAL_BYTES(content);
-    AUTO_FREE char *path = path_join(survey->path, name);
-    bool is_readable =
-        env_fs_read_file(survey->fs, path, LIMIT_BYTES, &content, NULL) == ERR_NONE &&
-        content.size > 0;
-    const uint8_t *at = is_readable ? memmem(content.data, content.size, key, strlen(key)) : NULL;
-    int balance = 0;
+    AUTO_FREE char *path = path_join(log_path, name);
+    enum err e = env_fs_read_file(fs, path, LIMIT_BYTES, &content, text);
+    const uint8_t *at = e == ERR_NONE && content.size > 0
+                            ? memmem(content.data, content.size, key, strlen(key))
+                            : NULL;
     for (size_t i = at != NULL ? (size_t)(at - content.data) + strlen(key) : content.size;
          i < content.size && content.data[i] != 0 && *id != '\0'; i++, id++) {
-        balance += content.data[i] == (uint8_t)*id ? 1 : -1;
+        *balance += content.data[i] == (uint8_t)*id ? 1 : -1;
     }
-    return balance;
+    return e == ERR_IO ? e : ERR_NONE;
 }
 
 /* Topic ids are random, so a part of one shows whether the records are those of a deleted topic. */
-static bool may_have_other_id(const struct topic_id_file *file, const struct survey *survey)
+enum err topic_id_file_match(struct env_fs *fs, const char *log_path, const struct uuid *topic_id,
+                             bool is_required, bool *matches, struct err_text *text)
 {
-    const char *id = UUID_TEXT(&file->topic_id);
-    int balance = compare_damaged_id(survey, PARTITION_METADATA_FILE, id);
-    balance += compare_damaged_id(survey, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, id);
-    return balance < (file->is_required ? 3 : -2) && !uuid_is_zero(&file->topic_id);
+    const char *id = UUID_TEXT(topic_id);
+    int balance = 0;
+    RETURN_IF_ERROR(compare_id(fs, log_path, PARTITION_METADATA_FILE, id, &balance, text));
+    RETURN_IF_ERROR(
+        compare_id(fs, log_path, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, id, &balance, text));
+    *matches = balance >= (is_required ? 3 : -2);
+    return ERR_NONE;
 }
 
 /* Returns true if two files differ in only a few bytes, which two random topic ids never do. */
@@ -82,7 +86,12 @@ enum err topic_id_file_check(struct topic_id_file *file, const struct survey *su
         return ERR_FAIL(survey->text, ERR_STALE, "%s belongs to topic id %s, not to %s",
                         survey->path, UUID_TEXT(&found), uuid_format(&file->topic_id, expected));
     }
-    if (!file->is_valid && file->has_data && may_have_other_id(file, survey)) {
+    bool matches = true;
+    if (!file->is_valid && file->has_data && !uuid_is_zero(&file->topic_id)) {
+        RETURN_IF_ERROR(topic_id_file_match(survey->fs, survey->path, &file->topic_id,
+                                            file->is_required, &matches, survey->text));
+    }
+    if (!matches) {
         return ERR_FAIL(survey->text, ERR_STALE,
                         "the damaged %s of %s does not name this topic's id",
                         PARTITION_METADATA_FILE, survey->path);

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/dir_save_restore.h"
 #include "tests/unit/log/fixture.h"
@@ -14,6 +15,7 @@
 #define DIR       "/data/logs"
 #define JOURNAL   DIR "/.barnabas-journal"
 #define PARTITION DIR "/topic-3"
+#define ID_FILE   PARTITION "/" PARTITION_METADATA_FILE
 #define SEGMENT   PARTITION "/00000000000000000000.log"
 
 enum { JOURNAL_BYTES = 256 << 10, SEEDS = 12, BROKER_EPOCH = 5 };
@@ -284,24 +286,98 @@ static void test_replay_after_cleanup_job(void **state)
     fixture_free(fx);
 }
 
+/* A new log has no copy of the file yet. */
+static void test_replay_with_damaged_topic_id(void **state)
+{
+    (void)state;
+    for (int way = 0; way < 4; way++) {
+        struct log_fixture *fx = lose_records_and_marker(6);
+        size_t batch_bytes = file_size(fx, SEGMENT);
+        sim_disk_remove(fx->node, ID_FILE CHECKED_COPY_SUFFIX);
+        if (way == 0) { /* The id is still well-formed. */
+            assert_true(sim_disk_flip(fx->node, ID_FILE, 38, 2));
+        } else if (way == 1) {
+            assert_true(sim_disk_flip(fx->node, ID_FILE, 38, 0x80));
+        } else if (way == 2) {
+            cut_file(fx, ID_FILE, 30);
+        } else {
+            sim_disk_remove(fx->node, ID_FILE);
+        }
+        fixture_restart(fx);
+        assert_true(fixture_open_dir(fx));
+        assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+        assert_int_equal(set_aside_journals(fx), 0);
+        assert_int_equal(file_size(fx, SEGMENT), 6 * batch_bytes);
+        fixture_free(fx);
+    }
+}
+
+/* The copy of partition.metadata shows that no other broker has created the topic again. */
+static void test_replay_without_commit_points(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(6);
+    fixture_write_deferred_files(fx);
+    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+    lose_five_records(fx);
+    sim_disk_remove(fx->node, marker);
+    sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
+    reopen(fx);
+    assert_int_equal(log_end(fx->log), 6);
+    assert_int_equal(set_aside_journals(fx), 0);
+    fixture_free(fx);
+}
+
+static void test_failed_read_without_marker_keeps_journal(void **state)
+{
+    (void)state;
+    static const char *const files[] = {SEGMENT, ID_FILE};
+    for (size_t i = 0; i < ARRAY_LENGTH(files); i++) {
+        for (uint64_t nth = 1; nth <= 2; nth++) {
+            struct log_fixture *fx = lose_records_and_marker(6);
+            fixture_restart(fx);
+            sim_disk_fail(fx->node, 1U << SIM_READ, files[i], nth, ERR_IO, true);
+            (void)fixture_open_dir(fx);
+            assert_int_equal(set_aside_journals(fx), 0);
+            sim_disk_heal(fx->node);
+            fixture_crash(fx, SIM_POWER);
+            reopen(fx);
+            assert_int_equal(log_end(fx->log), 6);
+            fixture_free(fx);
+        }
+    }
+}
+
+/* Leaves the files of another broker's new topic, whose first record is as long as the old one. */
+static void recreate_topic(struct log_fixture *fx)
+{
+    LOCAL_BYTES(content);
+    fx->topic_id = uuid_from_random(0x9e3779b97f4a7c15, 0xc2b2ae3d27d4eb4f);
+    partition_metadata_format(&fx->topic_id, &content);
+    sim_disk_remove(fx->node, ID_FILE CHECKED_COPY_SUFFIX);
+    sim_disk_put(fx->node, ID_FILE, content.data, content.size);
+}
+
 /* Kafka 4.4.0 removes a partition's .deleted files when it loads the log. Each case is one more
  * trace that it can leave. */
 static void test_no_replay_after_another_broker(void **state)
 {
     (void)state;
     static const char clean[] = "{\"version\":0,\"brokerEpoch\":-1}";
-    for (int trace = 0; trace < 4; trace++) {
+    for (int trace = 0; trace < 6; trace++) {
         struct log_fixture *fx = lose_records_and_marker(6);
         if (trace == 0) {
             sim_disk_put(fx->node, DIR "/" DIR_CLEAN_FILE, clean, strlen(clean));
         } else if (trace == 1) { /* It has rolled the log. */
             sim_disk_put(fx->node, PARTITION "/00000000000000000001.log", "", 0);
         } else if (trace == 2) { /* It has created the topic again, with one record as long. */
-            LOCAL_BYTES(content);
-            fx->topic_id = uuid_from_random(7, 7);
-            partition_metadata_format(&fx->topic_id, &content);
-            sim_disk_put(fx->node, PARTITION "/" PARTITION_METADATA_FILE, content.data,
-                         content.size);
+            recreate_topic(fx);
+        } else if (trace == 3) {
+            recreate_topic(fx);
+            cut_file(fx, ID_FILE, 30);
+        } else if (trace == 4) {
+            recreate_topic(fx);
+            sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
         } else { /* It has replaced the record with one from a later leader epoch. */
             assert_true(sim_disk_flip(fx->node, SEGMENT, 14, 1));
         }
@@ -690,6 +766,9 @@ int main(void)
         cmocka_unit_test(test_replay_survives_power_loss),
         cmocka_unit_test(test_journal_of_missing_segment_is_set_aside),
         cmocka_unit_test(test_replay_after_cleanup_job),
+        cmocka_unit_test(test_replay_with_damaged_topic_id),
+        cmocka_unit_test(test_replay_without_commit_points),
+        cmocka_unit_test(test_failed_read_without_marker_keeps_journal),
         cmocka_unit_test(test_no_replay_after_another_broker),
         cmocka_unit_test(test_commit_on_full_disk_has_commit_point),
         cmocka_unit_test(test_older_copy_has_damage),
