@@ -617,14 +617,27 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     return offset;
 }
 
-/* Returns the base offset of the last segment that a truncation to `offset` leaves, or 0. */
-static int64_t last_base_below(const struct log *log, int64_t offset)
+/* Returns the last segment that a truncation to `offset` leaves, or NULL. */
+static const struct segment *last_segment_below(const struct log *log, int64_t offset)
 {
     size_t i = log->segment_count;
     while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
         i--;
     }
-    return i > 0 ? log->segments[i - 1]->base_offset : 0;
+    return i > 0 ? log->segments[i - 1] : NULL;
+}
+
+static int64_t last_base_below(const struct log *log, int64_t offset)
+{
+    const struct segment *segment = last_segment_below(log, offset);
+    return segment != NULL ? segment->base_offset : 0;
+}
+
+/* The end offset of an empty segment, or of one that compaction has rewritten, may follow a gap. */
+static bool ends_with_batch(const struct log *log, const struct segment *segment)
+{
+    bool is_compacted = log->config->compacted || log->entry->first_dirty_offset >= 0;
+    return segment->size > 0 && (!is_compacted || segment == log_active_segment(log));
 }
 
 /* Returns a lower bound on the end offset after truncating to `offset`. The log ends earlier than
@@ -634,6 +647,12 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
     size_t slot = 0;
     const struct batch_position *cached = position_cache_find(&log->positions, offset - 1, &slot);
     if (cached != NULL && cached->last_offset == offset - 1) {
+        return offset;
+    }
+    /* A rebuild of the producer state removes no record, so it must not lower the checkpoints. If
+     * the log has no commit point, a crash would then make damage look like a torn write. */
+    const struct segment *last = last_segment_below(log, offset);
+    if (last != NULL && last->end_offset == offset && ends_with_batch(log, last)) {
         return offset;
     }
     /* The log cannot end below the base offset of its last remaining segment. If no segment

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -1405,6 +1406,35 @@ static void test_replay_lists_the_damage_that_it_passes(void **state)
     check_restored(fx);
 }
 
+/* After a clean restart, a log has no commit point. Only the checkpoints then show that the damage
+ * in its last segment is not a torn write, so a rebuild that removes no record must keep them. */
+static void test_crash_during_rebuild_of_producers(void **state)
+{
+    (void)state;
+    for (int rolls = 0; rolls < 2; rolls++) {
+        bool has_finished = false;
+        for (uint64_t operation = 1; !has_finished; operation++) {
+            struct log_fixture *fx = open_filled_log(20);
+            if (rolls) {
+                log_roll(fx->log);
+                assert_true(fixture_run(fx, CHECKPOINTS_MS));
+            }
+            stop(fx, CLEAN_RESTART);
+            start(fx, CLEAN_RESTART);
+            flip(fx, BATCHES - 3, IN_RECORDS, 0);
+            flip(fx, BATCHES - 3, IN_RECORDS + 1, 0);
+            fixture_crash_at(fx, operation, SIM_KILL);
+            log_rebuild_producers(fx->log);
+            has_finished = fixture_run(fx, 500);
+            if (!has_finished) {
+                start(fx, CRASH);
+                assert_int_equal(log_end(fx->log), BATCHES * RECORDS);
+            }
+            fixture_free(fx);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1423,6 +1453,7 @@ int main(void)
         cmocka_unit_test(test_repair_in_pieces),
         cmocka_unit_test(test_crash_during_skip),
         cmocka_unit_test(test_truncation_into_damage),
+        cmocka_unit_test(test_crash_during_rebuild_of_producers),
         cmocka_unit_test(test_flip_above_checkpoints),
         cmocka_unit_test(test_flip_before_incomplete_write),
         cmocka_unit_test(test_header_flip_in_last_batches),
