@@ -11,6 +11,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/checkers/statistics.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -402,6 +403,30 @@ struct convergence {
     size_t size;
 };
 
+/* Returns true if every replica outside the ISR keeps records that a reported election has lost. On
+ * a tracked log, such a loss ends the run instead (elections.c). */
+static bool lacks_only_conflicting_replicas(const struct convergence *converged,
+                                            const struct image_topic *topic,
+                                            const struct image_partition *partition)
+{
+    const struct simulation *run = converged->checker->u;
+    bool is_explained = converged->only < 0 && run->is_unsynced &&
+                        checker_find_log(run->checker, topic->name, partition->partition) < 0;
+    for (int32_t i = 0; is_explained && i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        if (ids_contain(partition->isr, id)) {
+            continue;
+        }
+        const struct replica *replica =
+            server_find_replica(&run->servers[id - 1], topic->name, partition->partition);
+        int64_t offset = replica != NULL ? replica_statistics(replica).conflict_offset : -1;
+        is_explained =
+            offset >= 0 && election_checker_reported_after(run, &topic->id, partition->partition,
+                                                           log_epoch_at(replica->log, offset));
+    }
+    return exempt(EXEMPT_CONFLICTING_FOLLOWER, is_explained);
+}
+
 static bool topic_converged(void *ctx, const struct image_topic *topic)
 {
     struct convergence *converged = ctx;
@@ -412,8 +437,9 @@ static bool topic_converged(void *ctx, const struct image_topic *topic)
             held = held || partition->replicas.ids[k] == converged->only;
         }
         bool alone = converged->only >= 0 && partition->replicas.count == 1;
-        if (held &&
-            (alone || partition->leader < 0 || partition->isr.count != partition->replicas.count)) {
+        if (held && (alone || partition->leader < 0 ||
+                     (partition->isr.count != partition->replicas.count &&
+                      !lacks_only_conflicting_replicas(converged, topic, partition)))) {
             converged->ok = false;
             snprintf(converged->why, converged->size,
                      "server %d sees %s-%d with leader %d and %d of %d replicas in sync",
