@@ -613,7 +613,8 @@ static bool is_hosted(void *ctx, const struct uuid *topic_id, int32_t partition)
 static bool is_offline(void *ctx, const char *topic_name, int32_t partition)
 {
     struct replica_manager *manager = ctx;
-    const struct image_topic *topic = image_topic_by_name(manager->image, topic_name);
+    const struct image_topic *topic =
+        manager->image != NULL ? image_topic_by_name(manager->image, topic_name) : NULL;
     const struct replica *replica =
         topic != NULL ? replicas_find(manager, &topic->id, partition) : NULL;
     return replica != NULL && replica->dir == NULL;
