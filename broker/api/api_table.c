@@ -21,7 +21,7 @@ static const struct api_row rows[] = {
     {WIRE_FETCH, API_BROKER | API_CONTROLLER, API_SERIAL, api_fetch,
      {CLUSTER(CLUSTER_ACTION, .controller_only = true), IN_HANDLER}},
     {WIRE_LIST_OFFSETS, API_BROKER, API_SERIAL, api_list_offsets,
-     {EACH(DESCRIBE, TOPIC, "topics", "topics")}},
+     {EACH(DESCRIBE, TOPIC, "topics", "topics", .or_broker = true)}},
     {WIRE_METADATA, API_BROKER, API_SERIAL, api_metadata, {IN_HANDLER}},
     {WIRE_OFFSET_COMMIT, API_BROKER, API_PIPELINED, api_group_call,
      {WHOLE(READ, GROUP, "group_id"), EACH(READ, TOPIC, "topics", "topics")}},

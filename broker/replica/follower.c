@@ -247,22 +247,22 @@ void follower_probe_list_offset(struct probe *probe, int64_t timestamp, follower
     replicas_send(replica->manager, &probe->call);
 }
 
-static void probe_free(struct following *following)
+static void probe_free(struct probe **slot)
 {
-    struct probe *probe = following->probe;
+    struct probe *probe = *slot;
     if (probe != NULL) {
         rpc_cancel(&probe->call);
         follower_state_cancel(probe->load);
         log_remote_state_free(&probe->state);
         arena_free(&probe->arena);
         mem_free(probe);
-        following->probe = NULL;
+        *slot = NULL;
     }
 }
 
 void follower_probe_end(struct replica *replica)
 {
-    probe_free(replica->following);
+    probe_free(&replica->following->probe);
     fetcher_mark_changed(replica);
 }
 
@@ -547,6 +547,42 @@ static bool is_kept_out_of_isr(const struct replica *replica)
     return handoff_blocks_fetch(replica) || hung_disk_blocks_fetch(replica);
 }
 
+static void on_log_start(struct rpc_call *call, const struct client_result *result)
+{
+    struct probe *probe = CONTAINER_OF(call, struct probe, call);
+    struct replica *replica = probe->replica;
+    struct following *following = replica->following;
+    const char *reason = NULL;
+    const struct list_offsets_response_partition *part =
+        follower_probe_listed_offset(probe, result, &reason);
+    int64_t offset = part != NULL ? part->offset : -1;
+    if (part == NULL &&
+        logger_limit_is_first(&replica->manager->fetch_warning, env_now_ms(replica->manager->env),
+                              WARN_INTERVAL_MS)) {
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: the disk is full, and leader %d has not told which records may be "
+                         "deleted: %s; the next retention check asks again",
+                         replica->topic, replica->key.partition, following->source, reason);
+    }
+    probe_free(&following->start_probe);
+    if (following->conflict_offset < 0 && !log_failed(replica->log)) {
+        following->leader_log_start = MAX(following->leader_log_start, offset);
+        replica_advance(replica);
+    }
+}
+
+void follower_request_log_start(struct replica *replica)
+{
+    struct following *following = replica->following;
+    if (following == NULL || following->source != replica->leader_id ||
+        following->start_probe != NULL ||
+        follower_ready(replica, env_now_ms(replica->manager->env))) {
+        return;
+    }
+    following->start_probe = MEM_NEW(struct probe, .replica = replica);
+    follower_probe_list_offset(following->start_probe, EARLIEST, on_log_start);
+}
+
 void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 {
     struct following *following = replica->following;
@@ -614,7 +650,8 @@ void follower_stop(struct replica *replica)
     if (following == NULL) {
         return;
     }
-    probe_free(following);
+    probe_free(&following->probe);
+    probe_free(&following->start_probe);
     if (following->writing) {
         following->writing = false;
         fetcher_count_writing(following->fetcher, false);

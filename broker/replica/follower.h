@@ -75,12 +75,13 @@ struct following {
     /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
      * response. */
     int64_t leader_high_watermark;
-    /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
-     * response. */
+    /* As last reported by the leader in the current leader epoch, or -1. */
     int64_t leader_log_start;
     /* The leader's removed offset when this log last was a valid start for copying its log. */
     int64_t accepted_removed_offset;
     struct probe *probe; /* The lookup in progress, or NULL. */
+    /* The lookup of follower_request_log_start(), which does not delay fetches, or NULL. */
+    struct probe *start_probe;
 };
 
 /* Starts fetching from broker `source`, unless it is -1. The replica must be online. */
@@ -91,6 +92,9 @@ void follower_stop(struct replica *replica);
 void follower_stop_awaiting_write(struct replica *replica);
 /* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
 void follower_advance(struct replica *replica);
+/* If a full disk keeps the follower from fetching, asks the leader for its log start offset and
+ * adopts it, which frees space. Does nothing if the replica is not following a leader. */
+void follower_request_log_start(struct replica *replica);
 /* Returns the bytes per second at which a self-healing move copies this replica, or 0 if it is not
  * limited. The limit ends once the replica has caught up, because producers then wait for it. */
 int64_t follower_move_rate(const struct replica *replica);

@@ -110,13 +110,18 @@ static void on_log_damaged(void *ctx, struct log *log UNUSED)
     repair_start(ctx);
 }
 
-/* The leader applies retention, and its followers adopt the log start offset from their next Fetch
- * response. What a follower deleted by itself would be deleted everywhere once it was elected. The
- * exception is a full disk, which stops the fetches that would free it. */
+/* The leader applies retention, and its followers adopt its log start offset. What a follower
+ * deleted by itself would be deleted everywhere once it was elected. A leader that is still
+ * recovering needs free space to finish, so it does not wait if its disk is full. */
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
-    bool may_delete = replica->leading || log_dir_full(replica->dir);
+    bool is_full = log_dir_full(replica->dir);
+    bool is_elected = replica->leader_id == replica->manager->config.broker_id;
+    bool may_delete = replica->leading || (is_full && is_elected);
+    if (is_full) {
+        follower_request_log_start(replica);
+    }
     if (!may_delete && start == log_assigned_end(replica->log)) {
         log_roll(replica->log); /* The active segment has only deleted records. */
     }
