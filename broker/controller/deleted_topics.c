@@ -154,7 +154,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
                               .deleted_by = wire_str(arena_printf(
                                   &arena, "%.*s", PRINCIPAL_CHARS_MAX,
                                   call->client_principal != NULL ? call->client_principal : "")),
-                              .deleted_ms = env_timestamp_ms(controller->env),
+                              .deleted_ms = env_retention_start_ms(controller->env),
                               .deleted_offset = image_offset(image) + 1,
                               .retention_ms = hold_time_ms(controller, topic)};
     struct held_topic_state state = {0};

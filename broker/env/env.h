@@ -27,12 +27,17 @@ int64_t env_now_ms(const struct env *env);
 /* Returns Unix time in milliseconds. The value can jump, but is constant during a callback. It can
  * be wrong by years, so nothing may be deleted because of it; use the next functions. */
 int64_t env_wall_ms(const struct env *env);
-/* Returns the Unix time by which anything expires. It is the wall clock's while that is trusted,
- * and otherwise the last trusted time plus monotonic time (trusted_clock.h). A node that has never
+/* The next three functions return the wall clock's time while that is trusted, and otherwise the
+ * time of a majority of the nodes. Without a majority, either the wall clock or the trusted time
+ * (trusted_clock.h) may be the right one, and they differ.
+ *
+ * Returns the Unix time by which anything expires: the earlier of the two. A node that has never
  * had a trusted time counts from 0. */
 int64_t env_expiry_ms(const struct env *env);
-/* Returns the Unix time to store with anything that expires later. It exceeds env_expiry_ms() only
- * after a start, while the node cannot tell how long it was stopped. */
+/* Returns the Unix time to store with data that expires later: the later of the two. */
+int64_t env_retention_start_ms(const struct env *env);
+/* Returns the Unix time for everything else, such as timeouts and tokens: the trusted time, which
+ * does not jump. After a start, that lags by the downtime, so a later wall clock is preferred. */
 int64_t env_timestamp_ms(const struct env *env);
 /* Returns the later of env_wall_ms() and env_timestamp_ms(). A client's clock may agree with
  * either. */

@@ -29,7 +29,8 @@ struct trusted_clock trusted_clock_start(int64_t steady_ms, int64_t wall_ms,
                                   .trusted_offset_ms = stored_ms - steady_ms,
                                   .expected_offset_ms =
                                       (state == CLOCK_STARTING ? wall_ms : stored_ms) - steady_ms,
-                                  .is_lagging = true};
+                                  .is_lagging = true,
+                                  .wall_offset_ms = wall_ms - steady_ms};
 }
 
 /* How the reports relate to one clock. A witness is a node whose clock has not jumped. */
@@ -38,7 +39,6 @@ struct tally {
     size_t supporters;
     size_t witnesses_for;
     size_t witnesses_against;
-    size_t objections; /* The witnesses against it that do not doubt their own clocks. */
 };
 
 static struct tally count_votes(const struct clock_report *reports, size_t count, int64_t offset_ms)
@@ -50,13 +50,13 @@ static struct tally count_votes(const struct clock_report *reports, size_t count
             tally.witnesses_for += report->state != CLOCK_JUMPED;
         } else {
             tally.witnesses_against += report->state != CLOCK_JUMPED;
-            tally.objections += !clock_is_in_doubt(report->state);
         }
     }
     return tally;
 }
 
-struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count)
+struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count,
+                                              bool is_complete)
 {
     struct tally witnessed = {0};
     struct tally largest = {0};
@@ -72,8 +72,8 @@ struct clock_comparison trusted_clock_compare(const struct clock_report *reports
     if (witnessed.witnesses_for > 0 && witnessed.supporters > MAX(witnessed.witnesses_against, 1)) {
         return (struct clock_comparison){CLOCK_VOTE_MAJORITY, witnessed.offset_ms};
     }
-    /* The clocks were stepped together. */
-    if (largest.objections == 0 && largest.supporters > MAX(count / 2, 1)) {
+    /* The clocks were stepped together. A silent node might be the one with the right time. */
+    if (is_complete && largest.supporters == count && count > 1) {
         return (struct clock_comparison){CLOCK_VOTE_MAJORITY, largest.offset_ms};
     }
     return (struct clock_comparison){
@@ -82,13 +82,17 @@ struct clock_comparison trusted_clock_compare(const struct clock_report *reports
 
 static struct trusted_clock anchored(enum clock_state state, int64_t offset_ms)
 {
-    return (struct trusted_clock){state, offset_ms, offset_ms, false};
+    return (struct trusted_clock){
+        .state = state, .trusted_offset_ms = offset_ms, .expected_offset_ms = offset_ms};
 }
 
 /* Judges a clock by what this node alone has observed. */
 static struct trusted_clock observe(struct trusted_clock clock, const struct clock_facts *facts)
 {
     if (clock.state == CLOCK_DISAGREES) {
+        /* This clock counts as a witness, but only until it jumps. */
+        bool has_jumped = !clock_times_agree(facts->wall_offset_ms, clock.wall_offset_ms);
+        clock.state = has_jumped ? CLOCK_JUMPED : CLOCK_DISAGREES;
         return clock;
     }
     if (!clock_times_agree(facts->wall_offset_ms, clock.expected_offset_ms)) {
@@ -105,10 +109,9 @@ static struct trusted_clock observe(struct trusted_clock clock, const struct clo
                     clock.trusted_offset_ms + MAX(-limit_ms, MIN(step_ms, limit_ms)));
 }
 
-struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
-                                         const struct clock_facts *facts)
+/* Judges a clock by the other nodes and the operator. */
+static struct trusted_clock consult(struct trusted_clock clock, const struct clock_facts *facts)
 {
-    clock = observe(clock, facts);
     if (facts->peers.vote == CLOCK_VOTE_MAJORITY) {
         if (clock_times_agree(facts->wall_offset_ms, facts->peers.offset_ms)) {
             return anchored(CLOCK_TRUSTED, facts->wall_offset_ms);
@@ -126,7 +129,16 @@ struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
     return clock;
 }
 
-int64_t env_expiry_ms(const struct env *env)
+struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
+                                         const struct clock_facts *facts)
+{
+    clock = consult(observe(clock, facts), facts);
+    clock.has_majority = facts->peers.vote == CLOCK_VOTE_MAJORITY;
+    clock.wall_offset_ms = facts->wall_offset_ms;
+    return clock;
+}
+
+int64_t clock_trusted_ms(const struct env *env)
 {
     const struct trusted_clock *clock = env->trusted_clock;
     if (clock == NULL) {
@@ -138,13 +150,29 @@ int64_t env_expiry_ms(const struct env *env)
     return is_trusted ? env->wall_ms : trusted_ms;
 }
 
+static bool has_majority(const struct env *env)
+{
+    return env->trusted_clock != NULL && env->trusted_clock->has_majority;
+}
+
+/* A jump may be the correction of a clock that was wrong when the node came to trust it. */
+int64_t env_expiry_ms(const struct env *env)
+{
+    int64_t trusted_ms = clock_trusted_ms(env);
+    return has_majority(env) ? trusted_ms : MIN(env->wall_ms, trusted_ms);
+}
+
+int64_t env_retention_start_ms(const struct env *env)
+{
+    return has_majority(env) ? env_timestamp_ms(env) : env_latest_ms(env);
+}
+
 int64_t env_timestamp_ms(const struct env *env)
 {
     const struct trusted_clock *clock = env->trusted_clock;
     if (clock == NULL || !clock->is_lagging) {
-        return env_expiry_ms(env);
+        return clock_trusted_ms(env);
     }
-    /* A timestamp that is too late only delays an expiry. */
     int64_t offset_ms = MAX(clock->trusted_offset_ms, clock->expected_offset_ms);
     return MAX(env->wall_ms, clock_steady_ms(env) + offset_ms);
 }

@@ -17,7 +17,7 @@ enum { CLOCK_TOLERANCE_MS = 60000 };
  *   From                To         When
  *   any                 TRUSTED    The majority agrees. Without one, an operator has confirmed.
  *   STARTING            TRUSTED    The node has waited for its peers in vain.
- *   STARTING, TRUSTED   JUMPED     The offset has changed, or the clock is behind the stored time.
+ *   any                 JUMPED     The offset has changed, or the clock is behind the stored time.
  *   STARTING, TRUSTED   DISAGREES  The majority has another time, or the nodes are split.
  *   JUMPED              STARTING, TRUSTED   The clock is back where it was. */
 enum clock_state { CLOCK_STARTING, CLOCK_TRUSTED, CLOCK_JUMPED, CLOCK_DISAGREES, CLOCK_STATES };
@@ -34,6 +34,10 @@ struct trusted_clock {
     /* The trusted time comes from before the start, so it lags by an unknown downtime. Otherwise
      * the two offsets are equal. */
     bool is_lagging;
+    /* At the last decision: the trusted time was a majority's, and the wall clock had this offset.
+     */
+    bool has_majority;
+    int64_t wall_offset_ms;
 };
 
 /* One node's wall clock, as an offset from the steady time of the node that has the report. */
@@ -67,14 +71,19 @@ struct clock_facts {
 bool clock_times_agree(int64_t a_ms, int64_t b_ms);
 /* Returns the steady time in milliseconds. */
 int64_t clock_steady_ms(const struct env *env);
+/* Returns the wall clock's time if that is trusted, and otherwise the trusted time: the last one,
+ * or a majority's, plus the steady time since. */
+int64_t clock_trusted_ms(const struct env *env);
 
 /* Returns the clock of a node that starts. The other arguments are what it had stored, or
  * CLOCK_STARTING and 0. */
 struct trusted_clock trusted_clock_start(int64_t steady_ms, int64_t wall_ms,
                                          enum clock_state stored_state, int64_t stored_ms);
 /* Compares the reports of different nodes. A clock that has jumped is no evidence against another
- * one, and is accepted only if no node that still trusts its own clock is left to object. */
-struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count);
+ * one. Clocks that have all jumped are accepted only if they are unanimous and `is_complete`, which
+ * states that every node of the cluster has reported. */
+struct clock_comparison trusted_clock_compare(const struct clock_report *reports, size_t count,
+                                              bool is_complete);
 /* Returns the next state of `clock`. */
 struct trusted_clock trusted_clock_judge(struct trusted_clock clock,
                                          const struct clock_facts *facts);

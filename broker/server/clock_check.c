@@ -159,7 +159,7 @@ static void store(struct clock_check *self, int64_t interval_ms)
         (self->clock.state == CLOCK_TRUSTED && self->stored.state != CLOCK_TRUSTED);
     if (self->queue == NULL &&
         (has_changed || clock_steady_ms(env) - self->stored_at_ms >= interval_ms)) {
-        self->stored = (struct stored_clock){self->clock.state, MAX(env_expiry_ms(env), 0),
+        self->stored = (struct stored_clock){self->clock.state, MAX(clock_trusted_ms(env), 0),
                                              self->confirmed_ms};
         self->stored_at_ms = clock_steady_ms(env);
         submit_job(self, (struct env_job){.run = write_file, .done = on_written});
@@ -185,14 +185,15 @@ static void on_written(struct env_job *job)
 static void log_state(const struct clock_check *self)
 {
     struct env *env = self->broker->env;
-    int64_t ahead_s = (env_wall_ms(env) - env_expiry_ms(env)) / 1000;
+    int64_t ahead_s = (env_wall_ms(env) - clock_trusted_ms(env)) / 1000;
     if (!clock_is_in_doubt(self->clock.state)) {
         env_info(env, "clock: the wall clock is no longer in doubt");
     } else {
         env_warn(env,
                  "clock: the wall clock is in doubt, because it %s; it is %" PRId64
-                 " s %s the trusted time, by which data expires meanwhile. Correct the clock that "
-                 "is wrong, or confirm this one with: barnabas cluster "
+                 " s %s the trusted time. Data expires by the time of most nodes, or else by the "
+                 "earlier of the two. Correct the clock that is wrong, or confirm this one with: "
+                 "barnabas cluster "
                  "alter-config " CONFIRM_SETTING "=$(date +%%s000)",
                  self->clock.state == CLOCK_JUMPED ? "has jumped" : "disagrees with other nodes",
                  MAX(ahead_s, -ahead_s), ahead_s < 0 ? "behind" : "ahead of");
@@ -285,6 +286,25 @@ static void add_report(struct clock_check *self, int32_t node_id, enum clock_sta
     }
 }
 
+/* Returns true if every voter and every registered broker has a recent report. */
+static bool has_all_reports(const struct clock_check *self)
+{
+    const struct broker *broker = self->broker;
+    const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
+    int32_t voter_count = 0;
+    size_t broker_count = 0;
+    if (!quorum_caught_up(broker->quorum) || !broker->has_caught_up) {
+        return false; /* The image may lack brokers. */
+    }
+    FOR_EACH(report, self->reports, self->report_count) {
+        broker_count += image_broker(broker->image, report->node_id) != NULL;
+        FOR_EACH(voter, voters->voters, voters->count) {
+            voter_count += voter->id == report->node_id;
+        }
+    }
+    return voter_count == voters->count && broker_count == image_broker_count(broker->image);
+}
+
 /* The quorum leader's part. */
 static void compare_reports(struct clock_check *self)
 {
@@ -304,7 +324,8 @@ static void compare_reports(struct clock_check *self)
     if (now_ms - self->leading_since_ms < COLLECT_MS) {
         return;
     }
-    self->comparison = trusted_clock_compare(self->reports, self->report_count);
+    self->comparison =
+        trusted_clock_compare(self->reports, self->report_count, has_all_reports(self));
     self->compared_ms = now_ms;
     self->doubted_count = 0;
     FOR_EACH(report, self->reports, self->report_count) {

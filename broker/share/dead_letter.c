@@ -373,7 +373,7 @@ static void start_build(struct dead_letters *letters, struct buf *source, int64_
     job->group_id = mem_strdup(p->group->id);
     job->topic = mem_strdup(source_topic(p));
     job->partition = p->key.partition;
-    job->now_ms = env_timestamp_ms(env);
+    job->now_ms = env_retention_start_ms(env);
     job->max_bytes = (size_t)letters->max_bytes;
     job->end_offset = end_offset;
     client_job_submit(env, NULL, &job->job, &letters->jobs);

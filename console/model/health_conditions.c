@@ -399,17 +399,17 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
-    [MODEL_REASON_CLOCK] =
-        {.name = "",
-         .severity = MODEL_HEALTH_WARNING,
-         .what = "clocks in doubt",
-         .cause = "after a jump or a disagreement, data expires by the last trusted time",
-         .advice = "correct the clock, or confirm it: barnabas cluster alter-config "
-                   "clock.confirmed.time.ms=$(date +%s000)",
-         .view = "brokers",
-         .unfiltered = true,
-         .count = count_doubted_clocks,
-         .describe = describe_doubted_clocks},
+    [MODEL_REASON_CLOCK] = {.name = "",
+                            .severity = MODEL_HEALTH_WARNING,
+                            .what = "clocks in doubt",
+                            .cause = "after a jump or a disagreement, data may expire late",
+                            .advice =
+                                "correct the clock, or confirm it: barnabas cluster alter-config "
+                                "clock.confirmed.time.ms=$(date +%s000)",
+                            .view = "brokers",
+                            .unfiltered = true,
+                            .count = count_doubted_clocks,
+                            .describe = describe_doubted_clocks},
     [MODEL_REASON_CONNECT_UNAVAILABLE] = {.name = "",
                                           .severity = MODEL_HEALTH_WARNING,
                                           .what = "Connect clusters unavailable",

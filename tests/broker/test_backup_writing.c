@@ -542,6 +542,40 @@ static void offsets_are_saved_and_outlast_their_coordinator(void **state)
     assert_non_null(tier_status(brokers_get(t, writer)->broker->tier).description.message);
 }
 
+/* Every node in turn is ten years ahead for longer than a check of the offsets' retention, and
+ * later hands over its partitions. */
+static void a_wrong_clock_removes_nothing_from_the_backup(void **state)
+{
+    (void)state;
+    t = tiered_brokers_new(1, THREE_BROKERS,
+                           (const char *[]){"remote.backup.interval.ms=1000",
+                                            "remote.backup.target.min.ms=1",
+                                            "log.retention.check.interval.ms=500",
+                                            "offsets.retention.check.interval.ms=500", NULL});
+    create_untiered_topic("delete");
+    configure("message.timestamp.type", "LogAppendTime");
+    configure("retention.ms", "604800000");
+    brokers_create_topic(t, "__consumer_offsets");
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 3);
+    commit_for_g(2);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        sim_node_wall_offset(brokers_get(t, id)->node, INT64_C(3650) * 86400000);
+        brokers_run(t, 10000);
+        sim_node_wall_offset(brokers_get(t, id)->node, 0);
+        brokers_run(t, 2000);
+    }
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        brokers_stop(t, id);
+        brokers_start(t, id);
+        brokers_run(t, 10000);
+        assert_true(described()->log_start_offset == 0 && described()->end_offset == 3);
+        assert_false(backup_contains("no such text")); /* It also finds every object. */
+        assert_int_equal(described_cluster()->groups.count, 1);
+        assert_int_equal(described_cluster()->groups.items->offsets.items->offset, 2);
+    }
+}
+
 /* The coordinator gives the same answer while it hides the offsets of a held topic. */
 static void one_response_without_an_offset_does_not_remove_it(void **state)
 {
@@ -893,6 +927,7 @@ int main(void)
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
         cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),
         cmocka_unit_test_teardown(one_response_without_an_offset_does_not_remove_it, end_cluster),
+        cmocka_unit_test_teardown(a_wrong_clock_removes_nothing_from_the_backup, end_cluster),
         cmocka_unit_test_teardown(offsets_are_saved_and_outlast_their_coordinator, end_cluster),
         cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
                                   end_cluster),

@@ -1,8 +1,10 @@
 /* Tests that a wrong wall clock causes no fencing, no election, no produce failure and no early
  * expiry, and that data still expires on time. */
 #include "broker/env/trusted_clock.h"
+#include "broker/log/trim/segment_roll_retention_policy.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/create_acls.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
 
@@ -12,17 +14,17 @@
 enum { RETENTION_MS = 120000, SETTLE_MS = 4000 };
 enum { HOUR_MS = 60 * 60 * 1000, SLEW_PPM = 500, JUMPS = 300, JUMP_EVERY_MS = 70 };
 
-struct epochs {
+struct seen_epochs {
     int32_t controller_epoch;
     int32_t leader_epoch;
     int32_t partition_epoch; /* Incremented by every ISR change. */
 };
 
-static struct epochs read_epochs(struct three_brokers *t)
+static struct seen_epochs read_epochs(struct three_brokers *t)
 {
     const struct image_partition *partition = brokers_partition(t, 1, "t");
-    return (struct epochs){quorum_epoch(brokers_get(t, 1)->broker->quorum), partition->leader_epoch,
-                           partition->partition_epoch};
+    return (struct seen_epochs){quorum_epoch(brokers_get(t, 1)->broker->quorum),
+                                partition->leader_epoch, partition->partition_epoch};
 }
 
 /* Makes the node's wall clock jump and drift many times, so that some jumps happen in the middle of
@@ -44,10 +46,10 @@ static void test_clock_jumps_change_no_epoch(void **state)
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", 3);
     brokers_await_isr(t, 1, "t", THREE_BROKERS);
-    struct epochs before = read_epochs(t);
+    struct seen_epochs before = read_epochs(t);
     for (int32_t id = 1; id <= THREE_BROKERS; id++) {
         disturb_clock(t, brokers_get(t, id)->node);
-        struct epochs now = read_epochs(t);
+        struct seen_epochs now = read_epochs(t);
         assert_memory_equal(&now, &before, sizeof now);
     }
     brokers_produce(t, "t", 2);
@@ -87,7 +89,11 @@ static void expect_start(struct three_brokers *t, int64_t offset)
 static struct three_brokers *start(int count)
 {
     struct three_brokers *t = three_brokers_new_with(
-        7, count, (const char *[]){"log.retention.check.interval.ms=500", NULL});
+        7, count,
+        (const char *[]){
+            "log.retention.check.interval.ms=500",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true", NULL});
     brokers_create_topic(t, "t");
     brokers_set_topic_config(t, "t", "message.timestamp.type", "LogAppendTime");
     brokers_set_topic_config(t, "t", "retention.ms", "120000");
@@ -155,6 +161,18 @@ static void test_doubt_survives_restarts_until_it_is_confirmed(void **state)
     three_brokers_free(t);
 }
 
+static void test_a_restart_does_not_confirm_a_step_back(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(ONE_BROKER);
+    set_clock(t, 1, -DECADE_MS);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, SETTLE_MS);
+    assert_true(doubts(t, 1));
+    three_brokers_free(t);
+}
+
 static void test_a_confirmation_is_not_used_again(void **state)
 {
     (void)state;
@@ -217,7 +235,7 @@ static void test_offsets_outlast_the_coordinators_clock(void **state)
     (void)state;
     FOR_EACH(jump_ms, decades_ms, 2) {
         struct group_fixture *f = group_fixture_new(NULL);
-        sim_node_wall_offset(f->broker->node, *jump_ms);
+        sim_node_wall_offset(f->broker->node, MIN(*jump_ms, 0));
         assert_int_equal(commit(f, 9, "", -1, 1), KAFKA_NONE);
         sim_node_wall_offset(f->broker->node, MAX(*jump_ms, 0));
         wait_ms(f, 100000);
@@ -287,10 +305,35 @@ static void test_a_pause_causes_no_doubt(void **state)
     three_brokers_free(t);
 }
 
+static void deny_describe(struct three_brokers *t, int32_t via_id)
+{
+    LOCAL_ARENA(arena);
+    struct create_acls_request *acls = request_new(WIRE_CREATE_ACLS, &arena);
+    *ITEMS_NEW(&arena, acls->creations, 1) =
+        (__typeof__(*acls->creations.items)){.resource_type = ACL_TOPIC,
+                                             .resource_name = wire_str("t"),
+                                             .resource_pattern_type = ACL_LITERAL,
+                                             .principal = wire_str("User:*"),
+                                             .host = wire_str("*"),
+                                             .operation = ACL_DESCRIBE,
+                                             .permission_type = ACL_DENY};
+    struct raw_conn *c = raw_conn_new(brokers_get(t, via_id));
+    raw_conn_call(c, WIRE_CREATE_ACLS, 3, acls, &arena);
+    raw_conn_free(c);
+}
+
 static void test_a_follower_leaves_retention_to_its_leader(void **state)
 {
     (void)state;
     struct three_brokers *t = start(THREE_BROKERS);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        brokers_stop(t, id);
+        assert_int_equal(
+            broker_settings_set(brokers_get(t, id)->settings, "super.users=User:a", NULL),
+            ERR_NONE);
+        brokers_start(t, id);
+        brokers_await_isr(t, id, "t", THREE_BROKERS);
+    }
     int32_t follower = brokers_leader(t, "t") % THREE_BROKERS + 1;
     char name[] = {(char)('0' + follower), '\0'};
     brokers_set_topic_config(t, "t", "segment.ms", "1000");
@@ -300,8 +343,186 @@ static void test_a_follower_leaves_retention_to_its_leader(void **state)
     brokers_set_free_space(t, follower, 0);
     (void)brokers_produce_bytes(t, brokers_leader(t, "t"), "t", 100000);
     brokers_run(t, SETTLE_MS);
-    assert_true(log_start(log_of(t, follower)) > 0);
+    assert_false(log_end(log_of(t, follower)) > 3);
+    expect_start(t, 0);
+    deny_describe(t, brokers_leader(t, "t")); /* A broker needs only ClusterAction. */
+    brokers_run(t, RETENTION_MS);
+    assert_int_equal(log_start(log_of(t, follower)), 3);
     three_brokers_free(t);
+}
+
+/* From the third run on, the full nodes also crash. The order of their starts decides which one is
+ * elected, and a former follower must first copy the records that it lacks. */
+static void test_a_full_cluster_recovers_by_retention(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 6; i++) {
+        struct three_brokers *t = start(i == 0 || i == 2 ? ONE_BROKER : THREE_BROKERS);
+        int32_t leader = brokers_leader(t, "t");
+        brokers_set_topic_config(t, "t", "segment.ms", "1000");
+        for (int n = 0; n < 10; n++) {
+            assert_int_equal(brokers_produce_bytes(t, leader, "t", 500000), KAFKA_NONE);
+        }
+        brokers_run(t, 4 * SETTLE_MS); /* Retention needs a stored high watermark after a crash. */
+        for (int32_t id = 1; id <= t->count; id++) {
+            brokers_set_free_space(t, id, id == leader && i >= 3 ? 1 << 30 : 50000);
+        }
+        for (int n = 0; n < 3; n++) {
+            (void)brokers_produce_bytes(t, leader, "t", 100000);
+        }
+        for (int32_t id = 1; id <= t->count && i >= 2; id++) {
+            brokers_kill(t, id);
+        }
+        for (int32_t id = 1; id <= t->count && i >= 2; id++) {
+            brokers_start_async(t, (id + i) % t->count + 1);
+            brokers_run(t, 1000);
+        }
+        brokers_run(t, RETENTION_MS + 60000);
+        brokers_await_isr(t, 1, "t", t->count);
+        assert_int_equal(brokers_produce_bytes(t, brokers_leader(t, "t"), "t", 500000), KAFKA_NONE);
+        brokers_produce(t, "t", 1);
+        for (int32_t id = 1; id <= t->count; id++) {
+            assert_in_range(log_bytes(log_of(t, id)), 500000, 1000000);
+        }
+        three_brokers_free(t);
+    }
+}
+
+/* Makes a single node trust a clock that is wrong by `error_ms`, and then corrects the clock. */
+static void correct_after_wrong_start(struct three_brokers *t, int64_t error_ms)
+{
+    set_clock(t, 1, error_ms);
+    brokers_run(t, 1000);
+    confirm(t, 1);
+    assert_false(doubts(t, 1));
+    set_clock(t, 1, 0);
+    brokers_run(t, 1000);
+    assert_true(doubts(t, 1));
+}
+
+static void test_what_is_written_after_a_correction_is_kept(void **state)
+{
+    (void)state;
+    FOR_EACH(error_ms, decades_ms, 2) {
+        struct three_brokers *t = start(ONE_BROKER);
+        brokers_run(t, RETENTION_MS + SETTLE_MS);
+        correct_after_wrong_start(t, *error_ms);
+        brokers_produce(t, "t", 1);
+        struct uuid held = brokers_create_topic(t, "held");
+        brokers_delete_topic(t, "held");
+        confirm(t, 1);
+        brokers_run(t, RETENTION_MS - 3 * SETTLE_MS);
+        assert_false(doubts(t, 1));
+        assert_true(held_topic_exists(brokers_get(t, 1)->broker->image, &held));
+        expect_start(t, 3);
+        brokers_run(t, 3 * SETTLE_MS);
+        expect_start(t, 4);
+        three_brokers_free(t);
+    }
+}
+
+/* Restarts keep the monotonic clock from ever showing the age of a segment. */
+static void test_a_timestamp_from_the_future_does_not_stop_retention(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(ONE_BROKER);
+    brokers_set_topic_config(t, "t", "segment.ms", "1000");
+    set_clock(t, 1, DECADE_MS);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 1);
+    set_clock(t, 1, 0);
+    brokers_run(t, RETENTION_MS / 2);
+    brokers_produce(t, "t", 1);
+    for (int i = 0; i < 2; i++) {
+        brokers_stop(t, 1);
+        brokers_start(t, 1);
+        assert_true(log_start(log_of(t, 1)) <= 3);
+        brokers_run(t, RETENTION_MS / 2 + SETTLE_MS);
+    }
+    expect_start(t, 5);
+    three_brokers_free(t);
+}
+
+static void test_the_retention_of_misdated_segments(void **state)
+{
+    (void)state;
+    /* A letter is a segment. Its timestamp is in the future (f, or F if the monotonic clock shows
+     * that it has expired), old (o, or b if it was written just now), or recent (r). e is empty. */
+    static const struct {
+        const char *segments;
+        int64_t after_max_ms; /* -1 stands for LogAppendTime. */
+        int64_t start;
+    } cases[] = {{"fr", -1, 0},      {"Fr", -1, 1},       {"ofr", -1, 1},     {"ffor", -1, 3},
+                 {"fe", -1, 0},      {"fb", -1, 2},       {"fb", HOUR_MS, 0}, {"fobr", HOUR_MS, 3},
+                 {"Fb", HOUR_MS, 2}, {"Fo", INT64_MAX, 0}};
+    const int64_t now_ms = 5 * DECADE_MS;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct segment segments[4];
+        struct segment *list[4];
+        struct log_config config = {.retention_ms = RETENTION_MS,
+                                    .log_append_time = c->after_max_ms < 0,
+                                    .timestamp_after_max_ms = c->after_max_ms};
+        struct log_view view = {.config = &config,
+                                .segments = list,
+                                .now_ms = now_ms,
+                                .latest_ms = now_ms,
+                                .monotonic_ms = DAY_MS};
+        for (int64_t i = 0; c->segments[i] != 0; i++) {
+            char kind = c->segments[i];
+            int64_t time_ms = now_ms + (strchr("fF", kind) ? DECADE_MS : kind == 'r' ? 0 : -DAY_MS);
+            segments[i] = (struct segment){.base_offset = i,
+                                           .end_offset = i + (kind != 'e'),
+                                           .size = kind != 'e',
+                                           .max_timestamp = time_ms,
+                                           .modified_ms = kind == 'b' ? now_ms : time_ms,
+                                           .unchanged_since_ms = kind == 'F' ? 1 : DAY_MS};
+            list[view.segment_count++] = &segments[i];
+        }
+        if (policy_start_by_time(&view, INT64_MAX) != c->start) {
+            fail_msg("case %td", c - cases);
+        }
+    }
+}
+
+static void test_a_silent_node_confirms_no_step(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start(THREE_BROKERS);
+    set_clock(t, 1, DECADE_MS);
+    set_clock(t, 2, DECADE_MS);
+    brokers_stop(t, 3);
+    for (int32_t id = 1; id <= 3; id++) {
+        brokers_run(t, 20000);
+        assert_true(doubts(t, 1) && doubts(t, 2));
+        assert_int_equal(log_start(log_of(t, 1)), 0);
+        if (id < 3) {
+            brokers_kill(t, id);
+            brokers_start(t, id);
+        }
+    }
+    confirm(t, 1);
+    assert_false(doubts(t, 1) || doubts(t, 2));
+    three_brokers_free(t);
+}
+
+static void test_offsets_outlast_a_confirmation(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    struct broker *broker = f->broker->broker;
+    char now[24];
+    wait_ms(f, SETTLE_MS);
+    sim_node_wall_offset(f->broker->node, DECADE_MS);
+    wait_ms(f, SETTLE_MS);
+    assert_int_equal(commit(f, 9, "", -1, 1), KAFKA_NONE);
+    snprintf(now, sizeof now, "%" PRId64, env_wall_ms(broker->env));
+    assert_int_equal(settings_override(broker->settings->values, "clock.confirmed.time.ms",
+                                       SETTING_LAYER_BROKER, now, NULL),
+                     ERR_NONE);
+    wait_ms(f, 100000);
+    assert_int_equal(broker->env->trusted_clock->state, CLOCK_TRUSTED);
+    assert_int_equal(fetch_offset(f, NULL, -1), 7);
+    group_fixture_free(f);
 }
 
 /* After the restart, the records get the wall clock's time, as they would from a local producer. */
@@ -328,6 +549,7 @@ int main(void)
         cmocka_unit_test(test_clock_jumps_change_no_epoch),
         cmocka_unit_test(test_records_expire_on_time_with_a_wrong_leader),
         cmocka_unit_test(test_doubt_survives_restarts_until_it_is_confirmed),
+        cmocka_unit_test(test_a_restart_does_not_confirm_a_step_back),
         cmocka_unit_test(test_a_confirmation_is_not_used_again),
         cmocka_unit_test(test_a_node_starts_with_a_wrong_clock),
         cmocka_unit_test(test_a_held_topic_outlasts_the_controllers_clock),
@@ -336,6 +558,12 @@ int main(void)
         cmocka_unit_test(test_a_month_of_downtime_needs_no_operator),
         cmocka_unit_test(test_a_pause_causes_no_doubt),
         cmocka_unit_test(test_a_follower_leaves_retention_to_its_leader),
+        cmocka_unit_test(test_a_full_cluster_recovers_by_retention),
+        cmocka_unit_test(test_what_is_written_after_a_correction_is_kept),
+        cmocka_unit_test(test_a_timestamp_from_the_future_does_not_stop_retention),
+        cmocka_unit_test(test_the_retention_of_misdated_segments),
+        cmocka_unit_test(test_a_silent_node_confirms_no_step),
+        cmocka_unit_test(test_offsets_outlast_a_confirmation),
         cmocka_unit_test(test_records_from_a_clock_in_doubt_do_not_fill_the_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

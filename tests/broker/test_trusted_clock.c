@@ -21,7 +21,7 @@
 static void test_comparisons(void **state)
 {
     (void)state;
-    /* A letter is the first of a state, and a digit is an offset. */
+    /* A letter is the first of a state, and a digit is an offset. "--" is a silent node. */
     static const struct {
         const char *nodes;
         enum clock_vote vote;
@@ -43,7 +43,12 @@ static void test_comparisons(void **state)
         {"T0J8J8", NONE, 0},     /* One steady clock outweighs two that jumped. */
         {"S0J8J8", NONE, 0},
         {"S8J8J8", MAJORITY, 8},
-        {"D3J8J8", MAJORITY, 8}, /* A clock in doubt does not hold up a step. */
+        {"D3J8J8", NONE, 0},
+        {"J3J8J8", NONE, 0},
+        {"J8J8J8", MAJORITY, 8},
+        {"J8J8--", NONE, 0}, /* The silent node may have the right time. */
+        {"S8S8--", MAJORITY, 8},
+        {"T0J0--", MAJORITY, 0},
         {"T0J0S8", MAJORITY, 0},
         {"T0S1S2", SPLIT, 0},
         {"T0T0S8S8", SPLIT, 0},
@@ -52,7 +57,8 @@ static void test_comparisons(void **state)
         {"T0T0S8J8J8", MAJORITY, 0},
     };
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        size_t count = strlen(c->nodes) / 2;
+        size_t count = strcspn(c->nodes, "-") / 2;
+        bool is_complete = strchr(c->nodes, '-') == NULL;
         for (size_t first = 0; first < MAX(count, 1); first++) {
             struct clock_report reports[5];
             for (size_t i = 0; i < count; i++) {
@@ -61,7 +67,7 @@ static void test_comparisons(void **state)
                     .state = (enum clock_state)strcspn("STJD", (char[]){node[0], 0}),
                     .offset_ms = (node[1] - '0') * DAY_MS};
             }
-            struct clock_comparison result = trusted_clock_compare(reports, count);
+            struct clock_comparison result = trusted_clock_compare(reports, count, is_complete);
             if (result.vote != c->vote || result.offset_ms != c->days * DAY_MS) {
                 fail_msg("%s: vote %d for %" PRId64, c->nodes, result.vote, result.offset_ms);
             }
@@ -103,13 +109,15 @@ static void test_decisions(void **state)
         {JUMPED, 8, NONE, 0, CONFIRMED, TRUSTED, 8},
         {JUMPED, 8, MAJORITY, 0, CONFIRMED, JUMPED, 0},
         {DISAGREES, 0, NONE, 0, WAITED, DISAGREES, 0}, /* Silence settles nothing. */
+        {DISAGREES, 8, NONE, 0, WAITED, JUMPED, 0},
         {DISAGREES, 8, MAJORITY, 8, 0, TRUSTED, 8},
         {DISAGREES, 0, NONE, 0, LAGS | CONFIRMED, TRUSTED, 0},
         {DISAGREES, 0, SPLIT, 0, LAGS | CONFIRMED, DISAGREES, 0},
     };
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         bool lags = (c->flags & LAGS) != 0;
-        struct trusted_clock clock = {c->from, lags ? -30 * DAY_MS : 0, 0, lags};
+        struct trusted_clock clock = {
+            .state = c->from, .trusted_offset_ms = lags ? -30 * DAY_MS : 0, .is_lagging = lags};
         struct clock_facts facts = {.wall_offset_ms = c->wall_days * DAY_MS,
                                     .peers = {c->vote, c->majority_days * DAY_MS},
                                     .has_waited = (c->flags & WAITED) != 0,
@@ -140,7 +148,7 @@ static void test_times_after_a_start(void **state)
             trusted_clock_start(env.now_ms, env.wall_ms, c->stored, NOW_MS);
         env.trusted_clock = &clock;
         assert_int_equal(clock.state, c->state);
-        assert_int_equal(env_expiry_ms(&env), NOW_MS);
+        assert_int_equal(env_expiry_ms(&env), MIN(NOW_MS, env.wall_ms));
         assert_int_equal(env_timestamp_ms(&env), NOW_MS + c->timestamp_days * DAY_MS);
     }
 }
@@ -148,12 +156,33 @@ static void test_times_after_a_start(void **state)
 static void test_a_jump_is_ignored_at_once_but_sleep_counts(void **state)
 {
     (void)state;
-    struct trusted_clock clock = {TRUSTED, NOW_MS, NOW_MS, false};
+    struct trusted_clock clock = {.state = TRUSTED, .trusted_offset_ms = NOW_MS};
     struct env env = {.now_ms = 7, .wall_ms = NOW_MS + DAY_MS, .trusted_clock = &clock};
     assert_int_equal(env_expiry_ms(&env), NOW_MS + 7);
     assert_int_equal(env_timestamp_ms(&env), NOW_MS + 7);
     env.suspended_ms = DAY_MS;
     assert_int_equal(env_expiry_ms(&env), NOW_MS + DAY_MS);
+}
+
+static void test_times_in_doubt(void **state)
+{
+    (void)state;
+    static const struct {
+        int wall_days;
+        enum clock_vote vote; /* A majority has the trusted time. */
+        int expiry_days;
+        int retention_start_days;
+    } cases[] = {{8, NONE, 0, 8}, {-8, NONE, -8, 0}, {8, MAJORITY, 0, 0}, {-8, MAJORITY, 0, 0}};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct env env = {.wall_ms = NOW_MS + c->wall_days * DAY_MS};
+        struct trusted_clock clock = {TRUSTED, NOW_MS, NOW_MS, false, true, NOW_MS};
+        struct clock_facts facts = {.wall_offset_ms = env.wall_ms, .peers = {c->vote, NOW_MS}};
+        clock = trusted_clock_judge(clock, &facts);
+        env.trusted_clock = &clock;
+        assert_int_equal(env_expiry_ms(&env), NOW_MS + c->expiry_days * DAY_MS);
+        assert_int_equal(env_retention_start_ms(&env), NOW_MS + c->retention_start_days * DAY_MS);
+        assert_int_equal(env_timestamp_ms(&env), NOW_MS);
+    }
 }
 
 static enum clock_state step_often(int64_t interval_ms)
@@ -176,8 +205,10 @@ static void test_only_quick_steps_add_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_comparisons), cmocka_unit_test(test_decisions),
+        cmocka_unit_test(test_comparisons),
+        cmocka_unit_test(test_decisions),
         cmocka_unit_test(test_times_after_a_start),
+        cmocka_unit_test(test_times_in_doubt),
         cmocka_unit_test(test_a_jump_is_ignored_at_once_but_sleep_counts),
         cmocka_unit_test(test_only_quick_steps_add_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,3 +29,21 @@ def test_a_jump_expires_nothing_until_it_is_confirmed():
     cluster.command('cluster', 'alter-config', 'clock.confirmed.time.ms=%d000' % (time.time() + DECADE_S))
     node.wait_log('retention advances the log start offset of orders-0')
     assert 'in doubt' not in check(node)
+
+
+def test_records_outlast_the_correction_of_a_clock_that_was_ahead_at_the_start():
+    cluster = Cluster(1, 'log.retention.check.interval.ms=100', own_clock=True)
+    node = cluster.broker(1)
+    node.clock.set_offset(DECADE_S)
+    cluster.start()
+    node.kcat('-P', '-t', 'early', data=b'misdated\n')
+    node.wait_log('retention advances the log start offset of early-0')
+    node.clock.set_offset(0)
+    node.wait_log('the wall clock is in doubt, because it has jumped')
+    node.kcat('-P', '-t', 'orders', data=b'paid\n')
+    assert node.stop() == 0
+    node.start()
+    cluster.command('topic', 'create', 'short', '1', '1', 'retention.ms=1000')
+    node.kcat('-P', '-t', 'short', data=b'expires\n')
+    node.wait_log('retention advances the log start offset of short-0')
+    assert node.kcat('-C', '-t', 'orders', '-e') == b'paid\n'

@@ -18,7 +18,7 @@ IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 OS_ACCESS_ALLOWED = ("broker/os/", "common/kerberos/", "common/net/", "common/secrets/", "console/", "tests/")
 BANNED = [
     (r"clock_gettime|gettimeofday|localtime(?:_r)?|gmtime(?:_r)?|time", "env_now_ms or env_timestamp_ms"),
-    (r"env_wall_ms", "env_expiry_ms or env_timestamp_ms, which do not follow a wrong clock"),
+    (r"env_wall_ms", "env_expiry_ms, env_retention_start_ms or env_timestamp_ms, which allow for a wrong clock"),
     (r"uv_\w+", "the functions in broker/env/env.h"),
     (r"rand|srand|random|srandom|drand48|arc4random|getrandom", "env_random"),
     (r"getenv|secure_getenv", "a setting"),

@@ -199,7 +199,7 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
     group->id = group->base->id;
     group->shard = shard;
     group->state = GROUP_EMPTY;
-    group->state_timestamp_ms = env_timestamp_ms(shard->service->env);
+    group->state_timestamp_ms = env_retention_start_ms(shard->service->env);
     list_init(&group->members);
     group_set_membership(group->base, &classic_group_type, group);
     classic_group_recharge(group);

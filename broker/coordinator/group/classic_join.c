@@ -56,7 +56,7 @@ void group_set_state(struct classic_group *group, enum group_state state)
            (state == GROUP_EMPTY) == (group->member_count == 0));
     ASSERT(!group->storing_assignment && !group->delaying_first_join);
     group->state = state;
-    group->state_timestamp_ms = env_timestamp_ms(group->shard->service->env);
+    group->state_timestamp_ms = env_retention_start_ms(group->shard->service->env);
     classic_group_recharge(group);
 }
 

@@ -164,7 +164,7 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         commit->error =
             group->type->check_commit_partition(group, &commit->committer, &topic->id, partition);
     }
-    int64_t now_ms = env_timestamp_ms(commit->service->env);
+    int64_t now_ms = env_retention_start_ms(commit->service->env);
     struct offset_commit_key key = {commit->group_id, wire_str(topic->name), partition};
     if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, topic, metadata)) {
         if (!commit->committer.transactional) {

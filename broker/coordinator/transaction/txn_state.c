@@ -234,7 +234,7 @@ enum kafka_error txn_write(struct txn_shard *shard, struct wire_str id,
         shard->service->transaction_version >= 1 || state.client_transaction_version > 0;
     state.previous_producer_id = has_tags && txn != NULL ? txn->state.producer_id : -1;
     state.next_producer_epoch = -1;
-    state.transaction_last_update_timestamp_ms = env_timestamp_ms(shard->service->env);
+    state.transaction_last_update_timestamp_ms = env_retention_start_ms(shard->service->env);
     return txn_store(shard, id, state, partitions);
 }
 

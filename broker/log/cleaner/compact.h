@@ -30,7 +30,7 @@ struct compaction {
     int64_t dirty_offset;
     bool read_errors_are_damage;
     int64_t now_ms;       /* env_expiry_ms() when the compaction started */
-    int64_t timestamp_ms; /* env_timestamp_ms() at that time */
+    int64_t timestamp_ms; /* env_retention_start_ms() at that time */
     int64_t delete_retention_ms;
     struct removal_rule rule;
     int64_t segment_bytes;

@@ -174,7 +174,7 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     c->read_errors_are_damage = log->owner.events->damaged != NULL;
     c->map_end = d->dirty_offset;
     c->now_ms = env_expiry_ms(log->env);
-    c->timestamp_ms = env_timestamp_ms(log->env);
+    c->timestamp_ms = env_retention_start_ms(log->env);
     c->delete_retention_ms = log->config->delete_retention_ms;
     c->rule = removal_rule_for(log, d->dirty_offset);
     c->segment_bytes = log->config->segment_bytes;

@@ -196,7 +196,7 @@ void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
     if (dir->failed) {
         return;
     }
-    const int64_t fields[HELD_FIELDS] = {env_timestamp_ms(dir->env),
+    const int64_t fields[HELD_FIELDS] = {env_retention_start_ms(dir->env),
                                          bytes,
                                          entry->start,
                                          entry->high_watermark,

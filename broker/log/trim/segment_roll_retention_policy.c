@@ -1,6 +1,8 @@
 /* Roll, retention and compaction policies. */
 #include "broker/log/trim/segment_roll_retention_policy.h"
 
+#include "broker/env/trusted_clock.h"
+
 int64_t policy_roll_after_ms(const struct log_config *config, const struct segment *segment)
 {
 
@@ -41,28 +43,54 @@ static int64_t end_of(const struct log_view *log, size_t i)
                                       : log->segments[i]->end_offset;
 }
 
-static bool has_expired(const struct log_view *log, const struct segment *segment)
+/* Returns true if the monotonic clock proves that the last write was over retention.ms ago. */
+static bool has_aged(const struct log_view *log, const struct segment *segment)
 {
-    int64_t retention_ms = log->config->retention_ms;
-    int64_t time_ms = segment_largest_timestamp(segment);
-    time_ms = log->ignores_future ? MIN(time_ms, segment->modified_ms) : time_ms;
-    /* Producers may share a wall clock that is far ahead of the trusted time. Their records would
-     * fill the disk, so that clock counts if the monotonic clock confirms the age. */
-    bool has_aged = segment->unchanged_since_ms > 0 &&
-                    log->monotonic_ms - segment->unchanged_since_ms > retention_ms;
-    return (has_aged ? log->latest_ms : log->now_ms) - time_ms > retention_ms;
+    return segment->unchanged_since_ms > 0 &&
+           log->monotonic_ms - segment->unchanged_since_ms > log->config->retention_ms;
 }
 
+/* Returns true if no record could get this timestamp now, so that a wrong clock has set it. */
+static bool is_misdated(const struct log_view *log, int64_t time_ms)
+{
+    bool is_from_broker = log->config->log_append_time || log->ignores_future;
+    int64_t limit_ms = is_from_broker ? 0 : log->config->timestamp_after_max_ms;
+    return time_ms > log->latest_ms && time_ms - log->latest_ms - CLOCK_TOLERANCE_MS > limit_ms;
+}
+
+static bool has_expired(const struct log_view *log, const struct segment *segment, int64_t time_ms)
+{
+    /* Producers may share a wall clock that is far ahead of the trusted time. Their records would
+     * fill the disk, so that clock counts if the monotonic clock confirms the age. */
+    int64_t now_ms = has_aged(log, segment) ? log->latest_ms : log->now_ms;
+    return now_ms - time_ms > log->config->retention_ms;
+}
+
+/* A misdated segment would hold back all later ones for years. It expires by the monotonic clock,
+ * or, because a restart resets that, with a later segment that was written long enough ago. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)
 {
     int64_t start = log->start_offset;
+    bool follows_misdated = false;
     if (log->config->retention_ms < 0) {
         return start;
     }
-    for (size_t i = 0; i < log->segment_count; i++) {
-        if (end_of(log, i) > high_watermark || !has_expired(log, log->segments[i])) {
+    for (size_t i = 0; i < log->segment_count && end_of(log, i) <= high_watermark; i++) {
+        const struct segment *segment = log->segments[i];
+        int64_t time_ms = segment_largest_timestamp(segment);
+        time_ms = log->ignores_future ? MIN(time_ms, segment->modified_ms) : time_ms;
+        if (is_misdated(log, time_ms)) {
+            follows_misdated = !has_aged(log, segment);
+            start = follows_misdated ? start : end_of(log, i);
+            continue;
+        }
+        if (follows_misdated && !log->config->log_append_time) {
+            time_ms = MAX(time_ms, segment->modified_ms); /* A producer may send old records. */
+        }
+        if (!has_expired(log, segment, time_ms) || (follows_misdated && segment->size == 0)) {
             break;
         }
+        follows_misdated = false;
         start = end_of(log, i);
     }
     return start;

@@ -173,7 +173,7 @@ void set_aside_expire(struct log *log)
     }
     struct expire_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     bool has_time_limit = config->cleanup_delete && config->retention_ms >= 0;
-    t->now_ms = env_timestamp_ms(log->env);
+    t->now_ms = env_retention_start_ms(log->env);
     int64_t expiry_ms = env_expiry_ms(log->env);
     t->limits = (struct set_aside_file){.removed_from = log->start,
                                         .created_ms = expiry_ms - config->set_aside_retention_ms,

@@ -507,7 +507,7 @@ static struct set_aside_file *describe_discarded(const struct log *log)
         files[i] = (struct set_aside_file){
             .first_offset = segment->written > 0 ? segment->base_offset : -1,
             .removed_from = log->truncation->offset,
-            .created_ms = env_timestamp_ms(log->env),
+            .created_ms = env_retention_start_ms(log->env),
             .largest_timestamp_ms = segment_largest_timestamp(segment)};
         if (log->truncation->snapshot != NULL) { /* The log restarts above these records. */
             files[i].removed_from =

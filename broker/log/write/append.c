@@ -183,7 +183,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
         return;
     }
     result->base_offset = log->assigned;
-    result->append_time_ms = log->config->log_append_time ? env_timestamp_ms(log->env) : -1;
+    result->append_time_ms = log->config->log_append_time ? env_retention_start_ms(log->env) : -1;
     for (size_t at = offset; at < offset + size;) {
         struct batch batch;
         enum err parsed = batch_parse_header(buf->data + at, offset + size - at, &batch, NULL);
@@ -265,11 +265,11 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         }
         if (e == ERR_NONE) {
             if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
-                batch.max_timestamp < env_timestamp_ms(log->env)) {
+                batch.max_timestamp < env_retention_start_ms(log->env)) {
                 /* The batch header has no maximum timestamp, and decoding the records to find it
                  * failed or was too expensive. Use the current time instead. A timestamp that is
                  * too high only delays retention. */
-                batch.max_timestamp = env_timestamp_ms(log->env);
+                batch.max_timestamp = env_retention_start_ms(log->env);
             }
             append_batch(log, buf, at, &batch, NULL);
             at += batch.size;

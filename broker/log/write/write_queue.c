@@ -163,7 +163,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     pending->position = active->size;
     pending->previous_end = active->end_offset;
     segment_append(active, batch, index_interval_bytes);
-    active->modified_ms = env_timestamp_ms(log->env);
+    active->modified_ms = env_retention_start_ms(log->env);
     active->unchanged_since_ms = env_now_ms(log->env);
     log_remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;

@@ -276,7 +276,7 @@ bool consumer_group_try_downgrade(struct modern_group *group,
     struct group_metadata_value value = {.protocol_type = wire_str("consumer"),
                                          .generation = group->epoch,
                                          .current_state_timestamp =
-                                             env_timestamp_ms(shard->service->env)};
+                                             env_retention_start_ms(shard->service->env)};
     bool converted = false;
     if (shard->service->config.consumer.allows_downgrade &&
         fill_classic_members(group, leaving, &arena, &value)) {
