@@ -589,6 +589,21 @@ static void wait_for_healing(struct simulation *run)
     }
 }
 
+static bool are_clocks_trusted(void *ctx)
+{
+    return check_invariants(ctx) || clocks_are_trusted(ctx);
+}
+
+/* Frequent early faults would keep most nodes from ever trusting their clocks. */
+static int64_t begin_clock_faults(struct simulation *run)
+{
+    enum { TRUST_WAIT_MS = 10000 };
+    if (run->clock_jumps && run->server_count > 1 && random_chance(run, 67)) {
+        sim_run_until(run->sim, are_clocks_trusted, run, TRUST_WAIT_MS, 0);
+    }
+    return clocks_begin(run);
+}
+
 static void run_phases(struct simulation *run)
 {
     if (run->full_follower) {
@@ -602,8 +617,10 @@ static void run_phases(struct simulation *run)
         if (run->shares != NULL && random_chance(run, 80)) {
             sim_run_until(run->sim, is_share_group_working, run, SHARE_GROUP_START_MS, 0);
         }
+        int64_t clocks_ms = begin_clock_faults(run);
         faults_begin(run);
         int64_t min_ms = faults_store_begin(run);
+        min_ms = MAX(min_ms, clocks_ms);
         if (run->restoring) {
             faults_restores_begin(run);
         }

@@ -1,5 +1,6 @@
-/* Any number of clocks may be wrong by minutes, and a cluster may rightly adopt such a time. Clocks
- * that are wrong by years never agree with each other, so no node may act on one. */
+/* Any number of clocks may be wrong by minutes, and a cluster may rightly adopt such a time. Of a
+ * node's wall clock and its trusted time, at most one is wrong by years, and one registered broker
+ * never shares the others' error. No node may therefore expire data by such a time. */
 #include "tests/sim/faults/clocks.h"
 
 #include "broker/env/trusted_clock.h"
@@ -10,6 +11,8 @@
 enum { MINUTES_MAX_MS = 59 * 60000, YEARS_MAX = 10, YEARS_PERCENT = 50 };
 /* This is less than the time for which a starting node waits for its peers. */
 enum { YEARS_LAST_MAX_MS = 20000 };
+/* The pause is longer than the lifetime of a report, and the shared error outlasts it. */
+enum { WITNESS_PAUSE_MS = 14000, SHARED_PERCENT = 50, WRONG_BOOT_PERCENT = 60 };
 /* Allows for drift, and for the downtime that a stored time lacks. */
 enum { ERROR_MAX_MS = MINUTES_MAX_MS + 30 * 60000 };
 
@@ -17,40 +20,105 @@ static void set_clock(struct server *server, int64_t minutes_ms, int64_t years_m
 {
     server->clock.minutes_ms = minutes_ms;
     server->clock.years_ms = years_ms;
+    server->clock.is_shared = false;
     sim_node_wall_offset(server->node, minutes_ms + years_ms);
 }
 
 static bool has_state(const struct server *server, enum clock_state state)
 {
     const struct trusted_clock *clock = sim_node_env(server->node)->trusted_clock;
-    return server->broker != NULL && server->ready && clock != NULL && clock->state == state;
+    return server->broker != NULL && clock != NULL && clock->state == state;
+}
+
+static bool may_jump_years(const struct server *server)
+{
+    return server->ready && has_state(server, CLOCK_TRUSTED) && server->clock.misled_ms == 0;
+}
+
+static int64_t choose_years_ms(const struct server *server)
+{
+    /* The days keep the clocks of two servers apart. */
+    int64_t years_ms = (1 + random_below(server->simulation, YEARS_MAX)) * YEAR_MS;
+    years_ms += server->id * YEAR_MS / 365;
+    return random_chance(server->simulation, 50) ? years_ms : -years_ms;
+}
+
+static void set_years(struct server *server, int64_t years_ms, int64_t for_ms)
+{
+    set_clock(server, server->clock.minutes_ms, years_ms);
+    server->clock.years_end_us = sim_now_us(server->simulation->sim) + for_ms * 1000;
+    server->clock.was_alone = server->broker == NULL || server_is_only_node(server->broker);
+    server->clock.data_losses = server->data_losses;
+    server->clock.has_started = false;
+}
+
+bool clocks_are_trusted(const struct simulation *run)
+{
+    FOR_EACH(server, run->servers, run->server_count) {
+        if (!may_jump_years(server)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Gives most of the other servers one wrong time, and pauses the witness against it. */
+static void jump_all_but(struct server *witness)
+{
+    struct simulation *run = witness->simulation;
+    int64_t years_ms = choose_years_ms(witness) + (witness->id + SERVERS_MAX) * YEAR_MS / 12;
+    FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
+        if (server != witness && random_chance(run, 95)) {
+            server->clock.minutes_ms = witness->clock.minutes_ms;
+            set_years(server, years_ms, WITNESS_PAUSE_MS + random_below(run, YEARS_LAST_MAX_MS));
+            server->clock.is_shared = true;
+        }
+    }
+    if (random_chance(run, 75) && !faults_is_protected(run, NULL)) {
+        count_fault(run, FAULT_STALL);
+        sim_node_stall(witness->node, WITNESS_PAUSE_MS * INT64_C(1000));
+        int64_t until_us = sim_now_us(run->sim) + WITNESS_PAUSE_MS * INT64_C(1000);
+        server_keep_down(witness, until_us);
+        faults_extend_until(run, until_us);
+    }
+}
+
+int64_t clocks_begin(struct simulation *run)
+{
+    if (!run->clock_jumps || run->server_count < 3 || !clocks_are_trusted(run) ||
+        !random_chance(run, SHARED_PERCENT)) {
+        return 0;
+    }
+    jump_all_but(&run->servers[random_below(run, run->broker_count)]);
+    return WITNESS_PAUSE_MS;
 }
 
 void clocks_jump(struct server *server)
 {
     struct simulation *run = server->simulation;
-    if (!has_state(server, CLOCK_TRUSTED) || !random_chance(run, YEARS_PERCENT)) {
-        set_clock(server, random_below(run, 2 * MINUTES_MAX_MS) - MINUTES_MAX_MS, 0);
-        return;
+    if (server->clock.is_shared) {
+        return; /* Another jump would end the agreement before the witness's report has expired. */
     }
-    /* The days keep the clocks of two servers apart. */
-    int64_t years_ms = (1 + random_below(run, YEARS_MAX)) * YEAR_MS + server->id * YEAR_MS / 365;
-    set_clock(server, server->clock.minutes_ms, random_chance(run, 50) ? years_ms : -years_ms);
-    server->clock.years_end_us =
-        sim_now_us(run->sim) + random_below(run, YEARS_LAST_MAX_MS) * INT64_C(1000);
-    server->clock.was_alone = server_is_only_node(server->broker);
-    server->clock.data_losses = server->data_losses;
+    if (!may_jump_years(server) || !random_chance(run, YEARS_PERCENT)) {
+        set_clock(server, random_below(run, 2 * MINUTES_MAX_MS) - MINUTES_MAX_MS, 0);
+    } else {
+        int64_t years_ms = choose_years_ms(server);
+        set_years(server, years_ms, random_below(run, YEARS_LAST_MAX_MS));
+    }
 }
 
-/* A node needs a peer to tell a wrong clock from a long downtime, and its stored time to have a
- * right one until it hears that peer. */
 void clocks_on_start(struct server *server)
 {
-    bool lacks_time =
-        server->clock.years_ms < 0 && server->clock.data_losses != server->data_losses;
-    if (server->clock.was_alone || lacks_time) {
+    struct simulation *run = server->simulation;
+    /* A node needs its stored time to have a right one until it hears a peer. */
+    if (server->clock.years_ms < 0 && server->clock.data_losses != server->data_losses) {
         set_clock(server, server->clock.minutes_ms, 0);
     }
+    if (run->clock_jumps && run->server_count == 1 && !run->recovering &&
+        server->clock.misled_ms == 0 && random_chance(run, WRONG_BOOT_PERCENT)) {
+        set_years(server, choose_years_ms(server), YEARS_LAST_MAX_MS);
+    }
+    server->clock.has_started = true;
 }
 
 void clocks_end(struct simulation *run)
@@ -65,7 +133,10 @@ static void check_server(struct server *server)
     const struct env *env = sim_node_env(server->node);
     int64_t true_ms = env_wall_ms(env) - server->clock.minutes_ms - server->clock.years_ms;
     int64_t ahead_ms = env_expiry_ms(env) - true_ms;
-    int64_t behind_ms = true_ms - env_timestamp_ms(env);
+    /* A node that has never had a trusted time counts from 0, and has only its wall clock. */
+    bool has_no_right_time =
+        server->clock.was_alone && server->clock.years_ms < 0 && clock_trusted_ms(env) < YEAR_MS;
+    int64_t behind_ms = has_no_right_time ? 0 : true_ms - env_retention_start_ms(env);
     if (MAX(ahead_ms, behind_ms) > ERROR_MAX_MS) {
         report_violation(&server->simulation->status,
                          "early expiry: server %d %s by a time that is wrong by %lld s", server->id,
@@ -83,11 +154,26 @@ static void confirm_clock(struct server *server)
     ASSERT(error == ERR_NONE);
 }
 
+/* Ends an error of years when it is due, or before a node acts on one that it cannot notice: the
+ * node has started alone, or has lost its doubt and could meet nodes with the same error. */
+static void correct_years(struct server *server)
+{
+    bool is_misled =
+        server->clock.was_alone && server->clock.has_started && has_state(server, CLOCK_TRUSTED);
+    bool has_lost_doubt = server->clock.is_shared && server->clock.has_started &&
+                          (has_state(server, CLOCK_STARTING) || has_state(server, CLOCK_DISAGREES));
+    server->clock.misled_ms = is_misled ? server->clock.years_ms : server->clock.misled_ms;
+    if (is_misled || has_lost_doubt ||
+        sim_now_us(server->simulation->sim) >= server->clock.years_end_us) {
+        set_clock(server, server->clock.minutes_ms, 0);
+    }
+}
+
 void clocks_step(struct simulation *run)
 {
     FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
-        if (server->clock.years_ms != 0 && sim_now_us(run->sim) >= server->clock.years_end_us) {
-            set_clock(server, server->clock.minutes_ms, 0);
+        if (server->clock.years_ms != 0) {
+            correct_years(server);
         }
         if (server->broker == NULL || server->broker->quorum == NULL) {
             continue;
@@ -103,8 +189,9 @@ void clocks_step(struct simulation *run)
 int64_t clocks_latest_ms(const struct server *server, int64_t retention_ms)
 {
     const struct env *env = sim_node_env(server->node);
-    /* With a wall clock that is far ahead, the monotonic clock decides, which may be 10 % fast. */
-    int64_t drift_ms = server->clock.years_ms > 0 ? retention_ms / 10 : 0;
+    /* With a time that is wrong by years, the monotonic clock decides, which may be 10 % fast. */
+    int64_t drift_ms =
+        server->clock.years_ms > 0 || server->clock.misled_ms != 0 ? retention_ms / 10 : 0;
     int64_t wall_ms = env_wall_ms(env) - server->clock.years_ms + drift_ms;
     return env->trusted_clock != NULL ? MAX(wall_ms, env_expiry_ms(env)) : wall_ms;
 }

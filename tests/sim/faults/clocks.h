@@ -4,6 +4,11 @@
 
 #include "tests/sim/simulation.h"
 
+/* Returns true if every server is ready and trusts its clock. */
+bool clocks_are_trusted(const struct simulation *run);
+/* Call this before the other faults begin. It may give all servers but one the same wrong time, and
+ * returns for how many milliseconds the faults must then last. */
+int64_t clocks_begin(struct simulation *run);
 void clocks_jump(struct server *server);
 /* Call this before a server starts. */
 void clocks_on_start(struct server *server);
