@@ -312,20 +312,27 @@ static void test_replay_with_damaged_topic_id(void **state)
     }
 }
 
-/* The copy of partition.metadata shows that no other broker has created the topic again. */
+/* Either kind of copy shows that no other broker has created the topic again. */
 static void test_replay_without_commit_points(void **state)
 {
     (void)state;
-    struct log_fixture *fx = open_log(6);
-    fixture_write_deferred_files(fx);
-    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
-    lose_five_records(fx);
-    sim_disk_remove(fx->node, marker);
-    sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
-    reopen(fx);
-    assert_int_equal(log_end(fx->log), 6);
-    assert_int_equal(set_aside_journals(fx), 0);
-    fixture_free(fx);
+    for (int has_id_copy = 0; has_id_copy < 2; has_id_copy++) {
+        struct log_fixture *fx = open_log(6);
+        fixture_write_deferred_files(fx);
+        dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
+        assert_true(fixture_run(fx, 100));
+        AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+        lose_five_records(fx);
+        sim_disk_remove(fx->node, marker);
+        sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
+        sim_disk_remove(fx->node, has_id_copy ? DIR
+                                      "/recovery-point-offset-checkpoint" CHECKED_COPY_SUFFIX
+                                              : ID_FILE CHECKED_COPY_SUFFIX);
+        reopen(fx);
+        assert_int_equal(log_end(fx->log), 6);
+        assert_int_equal(set_aside_journals(fx), 0);
+        fixture_free(fx);
+    }
 }
 
 static void test_failed_read_without_marker_keeps_journal(void **state)
@@ -356,6 +363,8 @@ static void recreate_topic(struct log_fixture *fx)
     partition_metadata_format(&fx->topic_id, &content);
     sim_disk_remove(fx->node, ID_FILE CHECKED_COPY_SUFFIX);
     sim_disk_put(fx->node, ID_FILE, content.data, content.size);
+    sim_disk_remove(fx->node, DIR "/recovery-point-offset-checkpoint" CHECKED_COPY_SUFFIX);
+    sim_disk_put(fx->node, DIR "/recovery-point-offset-checkpoint", "0\n0\n", 4);
 }
 
 /* Kafka 4.4.0 removes a partition's .deleted files when it loads the log. Each case is one more
