@@ -8,6 +8,7 @@
 #include "broker/server/quorum_recovery.h"
 
 #include "broker/log/dir/log_dir.h"
+#include "broker/log/dir/replaced_log.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/bootstrap_snapshot.h"
@@ -135,7 +136,8 @@ static void compare_histories(struct recovery *r)
             REJECT(r,
                    "%s and %s have different metadata histories, because some controllers have run "
                    "without their disks or from old copies. Move " QUORUM_TOPIC "-0 out of each "
-                   "directory that those controllers have written, and add its node to --lost",
+                   "directory that those controllers have written, and add its node to --lost, "
+                   "even if that is this node",
                    other->dir, last->dir);
         }
     }
@@ -401,6 +403,10 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         .write = write_records, .state = r, .timestamp_ms = wall_ms};
     if (contains(&r->survivors, self->id)) {
         back_up(r);
+    }
+    if (r->error == ERR_NONE) { /* This node's log was read first. */
+        r->error = replaced_log_limit_offsets(r->fs, r->dir, QUORUM_TOPIC,
+                                              r->histories[0].log.end.end_offset, r->text);
     }
     if (r->error == ERR_NONE) {
         r->error = quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text);

@@ -19,7 +19,7 @@ struct quorum_recovery_options {
 
 /* Makes the stopped controller with these settings the only voter, with the newest metadata of any
  * survivor. Blocks until it is done. Appends the plan and the result to `report`, also on failure.
- * The change is one atomic rename, so an interrupted recovery can be repeated. */
+ * The metadata changes in one atomic rename, so an interrupted recovery can be repeated. */
 enum err quorum_recover(struct env_fs *fs, const struct broker_settings *settings,
                         const struct quorum_recovery_options *options, int64_t wall_ms,
                         struct bytes *report, struct err_text *text);
