@@ -116,6 +116,12 @@ int log_dir_partition_count(const struct log_dir *dir);
  * everything unchanged; any other error takes the log directory offline. */
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
                           const char *reason, log_done_fn *done, void *ctx);
+/* Like log_dir_rename_stray, for a partition that the metadata does not assign to this broker. A
+ * later log_open() with its topic id takes the directory back (dir/held_logs.h), unless that id is
+ * unknown or equals `rejected_id`, which may be NULL. */
+void log_dir_rename_unassigned(struct log_dir *dir, const char *topic, int32_t partition,
+                               const struct uuid *rejected_id, const char *reason,
+                               log_done_fn *done, void *ctx);
 /* A directory that log_dir_set_aside has renamed, and the offsets with which its log was closed. */
 struct set_aside_log {
     char *path;

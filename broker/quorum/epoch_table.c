@@ -114,6 +114,12 @@ void epoch_table_truncate(struct epoch_table *table, int64_t end_offset)
     table->count = count_below(table, end_offset);
 }
 
+int64_t epoch_table_checksum(const struct epoch_table *table, int32_t epoch)
+{
+    const struct epoch_start *start = find(table, epoch);
+    return start != NULL ? (int64_t)start->crc : -1;
+}
+
 struct history_mark epoch_table_mark(const struct epoch_table *table, int64_t committed_end,
                                      int32_t epoch)
 {

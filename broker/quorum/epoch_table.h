@@ -50,6 +50,8 @@ void epoch_table_put_header(const struct epoch_table *table, int64_t timestamp_m
 /* Returns a new table with the entries below `end_offset`. */
 struct epoch_table epoch_table_copy(const struct epoch_table *table, int64_t end_offset);
 void epoch_table_truncate(struct epoch_table *table, int64_t end_offset);
+/* Returns the CRC of the epoch's first batch, or -1 if the table lacks the epoch. */
+int64_t epoch_table_checksum(const struct epoch_table *table, int32_t epoch);
 
 /* Returns the last record that is known to be committed. The caller knows that the records below
  * `committed_end` are, and that the last of them has `epoch`, which is 0 if it is unknown. */

@@ -66,7 +66,7 @@ void quorum_detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_of
 {
     struct quorum_peer *peer = quorum_find_voter(quorum, id);
     if (quorum->voting_enabled || quorum->state_file.unreadable || peer == NULL ||
-        quorum->election.leader_id >= 0) {
+        quorum->election.leader_id >= 0 || quorum_lacks_metadata(quorum)) {
         return;
     }
     peer->has_empty_log = end_offset == 0;
@@ -150,7 +150,8 @@ static enum kafka_error process_vote(struct quorum *quorum, const struct vote_re
         return KAFKA_INVALID_VOTER_KEY;
     }
     quorum_detect_new_cluster(quorum, candidate->replica_id, candidate->last_offset);
-    *granted = may_grant(quorum, candidate);
+    bool creates_cluster = candidate->last_offset == 0 && quorum_lacks_metadata(quorum);
+    *granted = !creates_cluster && may_grant(quorum, candidate);
     if (*granted && !candidate->pre_vote && quorum->election.voted_id != candidate->replica_id) {
         /* At kraft.version 0 a voter is identified by node ID alone. */
         quorum_become_voted(quorum, candidate->replica_id,

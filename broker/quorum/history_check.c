@@ -116,6 +116,7 @@ bool history_check_request(struct quorum *quorum, struct history_mark own, struc
                   "copy. That node logs the remedy",
                   compare_marks(own, &theirs).text);
     }
+    quorum->history_check.rejected_until_ms = env_now_ms(quorum->env) + REFUSAL_LASTS_MS;
     wire_defaults(api->response, call->response);
     FIELD_AT(int16_t, call->response, api->response_error_code) = KAFKA_INCONSISTENT_CLUSTER_ID;
     put_mark(quorum, own, call, api, true);

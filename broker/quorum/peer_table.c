@@ -55,12 +55,21 @@ bool quorum_self_is_voter(const struct quorum *quorum)
                                                   &quorum->config.directory_id));
 }
 
+bool quorum_lacks_metadata(const struct quorum *quorum)
+{
+    return quorum->config.holds_partitions && quorum->log_ready &&
+           log_assigned_end(quorum->log) == 0;
+}
+
 bool quorum_can_be_candidate(const struct quorum *quorum)
 {
     const struct quorum_history *history = &quorum->history;
     size_t count = history->voters_count;
     if (quorum->repair.has_gap) {
         return false; /* The node could not serve the records, and they may change the voters. */
+    }
+    if (quorum_lacks_metadata(quorum)) {
+        return false; /* Its pre-vote would tell the other voters that the cluster is new. */
     }
     if (quorum_self_is_voter(quorum)) {
         return true;

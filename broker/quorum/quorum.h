@@ -20,6 +20,10 @@
  * The first election of a new cluster waits up to one election timeout until all voters can vote,
  * so that the cluster survives the immediate loss of its first leader.
  *
+ * Partitions without metadata: a node that holds partitions has been in a cluster. While its log is
+ * empty, it follows a leader but does not help to create a cluster: it sends no Vote request, which
+ * would report the empty log, and grants none to an empty candidate. A sole voter fails.
+ *
  * Restored disks: an old copy of a voter's files cannot be recognized, but may lack records that
  * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
  * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
@@ -52,6 +56,10 @@ struct env_fs;
 struct log_dir;
 
 #define QUORUM_TOPIC "__cluster_metadata"
+#define QUORUM_MISSING_METADATA_REMEDY                                                             \
+    "mount its disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0. If "  \
+    "the disk is lost, follow \"Recovering from a lost quorum\" in operations.md, or move the "    \
+    "partitions away to start an empty cluster"
 
 struct quorum;
 struct describe_quorum_response; /* defined in common/wire/messages/describe_quorum.h */
@@ -125,8 +133,9 @@ struct quorum_config {
     /* This node's advertised controller listeners. The first is the one named `listener`. */
     struct quorum_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count;
-    bool is_controller; /* this node is a controller, so it can become a voter */
-    bool auto_join;     /* controller.quorum.auto.join.enable (KIP-1186) */
+    bool is_controller;    /* this node is a controller, so it can become a voter */
+    bool holds_partitions; /* see "Partitions without metadata" above */
+    bool auto_join;        /* controller.quorum.auto.join.enable (KIP-1186) */
     /* sends requests to other nodes; optional in a single-node quorum */
     struct quorum_transport peers;
     int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
@@ -307,6 +316,17 @@ int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
 /* Returns true while this node has no leader because the controllers that answer have another
  * metadata history. */
 bool quorum_refuses_peers(const struct quorum *quorum);
+/* Returns true if this node has recently rejected a request from another metadata history. */
+bool quorum_rejects_requests(const struct quorum *quorum);
+/* Returns true while the node holds partitions but has no metadata record. */
+bool quorum_lacks_metadata(const struct quorum *quorum);
+/* Returns the CRC of the epoch's first batch, which tells two uses of one epoch apart
+ * (epoch_table.h), or -1 if it is unknown. */
+int64_t quorum_epoch_checksum(const struct quorum *quorum, int32_t epoch);
+/* Returns true if a committed record, whose epoch has that checksum or -1, cannot belong to this
+ * node's metadata history. */
+bool quorum_contradicts(const struct quorum *quorum, int64_t offset, int32_t epoch,
+                        int64_t epoch_checksum);
 /* Returns true if a response has INCONSISTENT_CLUSTER_ID for that reason, which the quorum logs. */
 bool quorum_is_history_refusal(int16_t api_key, const void *response);
 /* Lets the server apply delivered batches over several turns. While it is paused, the quorum

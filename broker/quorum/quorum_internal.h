@@ -27,7 +27,8 @@ struct quorum_history_check {
     /* No leader has answered a Fetch since the start or since a refusal. The server is not told of
      * a leader meanwhile, because it would register with that controller. */
     bool is_leader_unchecked;
-    int64_t refused_until_ms; /* The status shows a refusal until this monotonic time. */
+    int64_t refused_until_ms;  /* The status shows a refusal until this monotonic time. */
+    int64_t rejected_until_ms; /* Likewise for a request that this node has rejected. */
     struct wire_out encoded;
     struct logger_limit request_error;
     struct logger_limit response_error;

@@ -276,11 +276,23 @@ void quorum_become_leader(struct quorum *quorum)
     (void)quorum_append_leader_change(quorum);
 }
 
+static bool fail_if_metadata_is_missing(struct quorum *quorum)
+{
+    if (!quorum_lacks_metadata(quorum)) {
+        return false;
+    }
+    struct err_text text = {{0}};
+    err_set(&text, "this node holds partitions, but the metadata log in %s is empty: %s",
+            log_dir_path(quorum->dir), QUORUM_MISSING_METADATA_REMEDY);
+    quorum_fail(quorum, ERR_CORRUPT, &text);
+    return true;
+}
+
 void quorum_become_sole_leader(struct quorum *quorum)
 {
     ASSERT(quorum->voter_count == 1 && quorum_self_is_voter(quorum));
     ASSERT(quorum->role != QUORUM_LEADER);
-    if (fail_if_epochs_exhausted(quorum)) {
+    if (fail_if_epochs_exhausted(quorum) || fail_if_metadata_is_missing(quorum)) {
         return;
     }
     if (!quorum->voting_enabled) {

@@ -12,7 +12,9 @@
  * - The last ISR member is left untouched, because no other replica has all its data. It returns if
  *   a later open verifies every batch, or restarts empty after an unclean election.
  * - A replica that may be in an offline directory is not recreated elsewhere, because the
- *   controller would mistake the empty log for the original. */
+ *   controller would mistake the empty log for the original.
+ * - A directory that the metadata does not assign is renamed to "-stray". It is still this broker's
+ *   latest copy, so it returns with the assignment, as if the broker had been down. */
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/compaction.h"
 #include "broker/replica/follower.h"
@@ -174,6 +176,13 @@ static const char missing_reason[] =
     "the partition's directory is missing and no other replica is known to have all its records; "
     "restore the files and restart, or accept data loss with an unclean leader election";
 
+/* Returns true if the log may be held or a stray, outside the directory that the metadata names. */
+static bool may_be_renamed(const struct replica *replica, const struct log_dir *assigned_dir)
+{
+    bool undeleted = held_topic_was_undeleted(replica->manager->image, &replica->key.topic_id);
+    return (undeleted && assigned_dir == NULL) || held_replicas_has_stray(replica);
+}
+
 /* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */
 static struct log_dir *choose_dir(const struct replica *replica,
                                   const struct image_partition *partition, bool allow_empty,
@@ -186,8 +195,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
     bool was_moving = assigned_dir != NULL && log_dir_remnants(assigned_dir, &replica->key.topic_id,
                                                                replica->key.partition) != 0;
     bool unconfirmed = held_directory_is_unconfirmed(assigned);
-    bool undeleted = held_topic_was_undeleted(manager->image, &replica->key.topic_id);
-    if (existing == NULL && undeleted && assigned_dir == NULL) {
+    if (existing == NULL && may_be_renamed(replica, assigned_dir)) {
         existing = held_replicas_find_dir(manager, replica->topic, &replica->key.topic_id,
                                           replica->key.partition);
     }
@@ -439,6 +447,8 @@ static bool is_replaceable(const struct replica *replica, const struct image_par
 }
 
 static const char outdated_reason[] = "the log has missed a compaction";
+static const char other_topic_reason[] =
+    "the replica belongs to another topic with the same name, or has lost its topic id";
 
 static void on_stray_renamed(void *ctx, enum err error, const struct err_text *text)
 {
@@ -470,10 +480,18 @@ void replica_rename_to_stray(struct replica *replica, const char *reason)
     replica->stray_reason = reason;
     if (reason == outdated_reason) {
         compaction_set_aside(replica, on_stray_renamed);
+    } else if (reason == other_topic_reason) {
+        log_dir_rename_unassigned(replica->dir, replica->topic, replica->key.partition,
+                                  &replica->key.topic_id, reason, on_stray_renamed, replica);
     } else {
         log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition, reason,
                              on_stray_renamed, replica);
     }
+}
+
+void replica_rename_other_topic(struct replica *replica)
+{
+    replica_rename_to_stray(replica, other_topic_reason);
 }
 
 static const char corrupt_reason[] = "the log is corrupt and will be replaced by an empty one";
@@ -600,8 +618,10 @@ static void on_stray(void *ctx, const char *topic, int32_t partition, const stru
         uuid_is_zero(topic_id)
             ? "the replica has no topic ID"
             : "the cluster metadata does not assign the replica to this broker and log directory";
-    if (strcmp(topic, "__cluster_metadata") != 0) {
+    if (replica != NULL) { /* This is an outdated copy of a log in another directory. */
         log_dir_rename_stray(dir, topic, partition, reason, NULL, NULL);
+    } else if (strcmp(topic, "__cluster_metadata") != 0) {
+        log_dir_rename_unassigned(dir, topic, partition, NULL, reason, NULL, NULL);
     }
 }
 

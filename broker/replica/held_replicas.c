@@ -6,6 +6,9 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/held_topic.h"
 
+/* How long a held log is kept if the metadata's history cannot be compared with its mark. */
+enum { UNEXPLAINED_HOLD_MS = 7 * 24 * 3600 * 1000 };
+
 static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,
                            int32_t partition)
 {
@@ -20,16 +23,33 @@ void held_replicas_attach(struct replica_manager *manager, struct log_dir **dirs
     }
 }
 
+static int64_t epoch_checksum(const struct replica_manager *manager, int32_t epoch)
+{
+    const struct replicas_config *config = &manager->config;
+    return config->epoch_checksum != NULL ? config->epoch_checksum(config->ctx, epoch) : -1;
+}
+
+static struct held_mark current_mark(const struct replica_manager *manager)
+{
+    int32_t epoch = image_epoch(manager->image);
+    return (struct held_mark){image_offset(manager->image), epoch, epoch_checksum(manager, epoch)};
+}
+
+void held_replicas_add_closed(struct replica *replica)
+{
+    held_logs_add_closed(replica->log, current_mark(replica->manager));
+}
+
 struct unopened_search {
-    const struct image *image;
+    const struct replica_manager *manager;
     struct log_dir *dir;
 };
 
 static void hold_unopened(void *ctx, const char *topic, int32_t partition, const struct uuid *id)
 {
     const struct unopened_search *search = ctx;
-    if (held_topic_exists(search->image, id)) {
-        held_logs_add(search->dir, topic, partition, id, 0);
+    if (held_topic_exists(search->manager->image, id)) {
+        held_logs_add(search->dir, topic, partition, id, 0, current_mark(search->manager));
     }
 }
 
@@ -37,14 +57,38 @@ void held_replicas_catch_up(struct replica_manager *manager)
 {
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_each_unopened(manager->dirs[i], hold_unopened,
-                              &(struct unopened_search){manager->image, manager->dirs[i]});
+                              &(struct unopened_search){manager, manager->dirs[i]});
     }
 }
 
-static bool is_still_held(void *ctx, UNUSED const struct log_dir *dir, const struct uuid *topic_id,
-                          UNUSED int32_t partition)
+/* Empty or old metadata also lacks the hold, so its absence alone does not end it. */
+static enum held_verdict judge_absent_hold(const struct replica_manager *manager,
+                                           const struct held_facts *held)
 {
-    return held_topic_exists(((const struct replica_manager *)ctx)->image, topic_id);
+    const struct replicas_config *config = &manager->config;
+    struct held_mark mark = held->mark;
+    int32_t epoch = (int32_t)mark.epoch;
+    if (image_offset(manager->image) < mark.offset ||
+        (config->is_contradicted != NULL &&
+         config->is_contradicted(config->ctx, mark.offset, epoch, mark.epoch_checksum))) {
+        return HELD_UNEXPLAINED;
+    }
+    bool has_passed_hold =
+        mark.epoch_checksum >= 0 && epoch_checksum(manager, epoch) == mark.epoch_checksum;
+    bool has_expired = env_expiry_ms(manager->env) - UNEXPLAINED_HOLD_MS >= held->since_ms;
+    return has_passed_hold || held->was_confirmed || has_expired ? HELD_ENDED : HELD_UNEXPLAINED;
+}
+
+static enum held_verdict judge(void *ctx, const struct held_facts *held)
+{
+    struct replica_manager *manager = ctx;
+    if (held->is_stray) {
+        /* The replica has another log, so the stray must never stand in for it. */
+        const struct replica *replica = replicas_find(manager, held->topic_id, held->partition);
+        return replica != NULL && replica->dir != NULL ? HELD_ENDED : HELD_CURRENT;
+    }
+    return held_topic_exists(manager->image, held->topic_id) ? HELD_CURRENT
+                                                             : judge_absent_hold(manager, held);
 }
 
 void held_replicas_prune(struct replica_manager *manager)
@@ -52,8 +96,15 @@ void held_replicas_prune(struct replica_manager *manager)
     /* An update may have yet to create the replicas of an undeleted topic. */
     bool is_current = manager->image != NULL && manager->update.image == NULL;
     for (int i = 0; is_current && i < manager->dir_count; i++) {
-        held_logs_prune(manager->dirs[i], is_still_held);
+        held_logs_prune(manager->dirs[i], judge);
     }
+}
+
+bool held_replicas_has_stray(const struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    return ARRAY_ANY(dir, manager->dirs, manager->dir_count,
+                     held_logs_has_stray(*dir, &replica->key.topic_id, replica->key.partition));
 }
 
 struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,

@@ -24,8 +24,12 @@ int64_t held_replicas_epoch_start(const struct replica *replica);
 
 /* Holds the directories of the topics that were deleted while this broker was down. */
 void held_replicas_catch_up(struct replica_manager *manager);
-/* Erases the held logs that neither a held topic nor a replica needs. */
+/* Frees the replica's closed log, and holds its files. */
+void held_replicas_add_closed(struct replica *replica);
+/* Erases the held logs whose holds have ended, unless a replica needs them. */
 void held_replicas_prune(struct replica_manager *manager);
+/* Returns true if a directory has an unassigned stray of the replica's partition. */
+bool held_replicas_has_stray(const struct replica *replica);
 /* Returns the online directory that holds the partition, or is about to, or else NULL. */
 struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
                                        const struct uuid *topic_id, int32_t partition);

@@ -73,6 +73,9 @@ struct replicas_config {
     void (*throttle_rates)(void *ctx, struct throttle_rates *rates);
     /* Returns true if the directory is in cordoned.log.dirs (KIP-1066). May be NULL. */
     bool (*is_cordoned)(void *ctx, const struct log_dir *dir);
+    /* See quorum_epoch_checksum() and quorum_contradicts(). Both may be NULL. */
+    int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
+    bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);
     /* Leadership notifications; both may be NULL. `became_leader` is a deferred callback that runs
      * once the log is open and the leader epoch has begun. `lost_leadership` runs when the
      * partition is deleted, its log fails or the epoch ends. It runs even if this broker also leads

@@ -318,6 +318,8 @@ void replica_handle_open_failure(struct replica *replica, const struct image_par
  * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
  * disk is full. */
 void replica_rename_to_stray(struct replica *replica, const char *reason);
+/* Does the same for a directory that lacks the replica's topic id. */
+void replica_rename_other_topic(struct replica *replica);
 
 /* Stops following, closes the online replica's log, and reopens it empty. The directory is renamed
  * by compaction_set_aside. */

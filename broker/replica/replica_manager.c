@@ -8,7 +8,6 @@
  * partition deleted while its log is opening is removed once the open finishes. A recreated
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
-#include "broker/log/dir/held_logs.h"
 #include "broker/replica/compaction.h"
 #include "broker/replica/disk_full_handoff.h"
 #include "broker/replica/fetcher.h"
@@ -308,7 +307,7 @@ static void on_held_closed(void *ctx, enum err error, const struct err_text *tex
     struct replica *replica = ctx;
     (void)error;                          /* The log is recovered if it is opened again. */
     dir_move_on_replica_dropped(replica); /* A move may have finished since. */
-    held_logs_add_closed(replica->log);
+    held_replicas_add_closed(replica);
     on_deleted(replica, ERR_NONE);
 }
 
@@ -395,9 +394,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     if (opened->error == ERR_STALE && !replica->stray_removed && manager->closed == NULL) {
         /* Rename the old directory to "-stray" only once, to avoid an endless loop. */
         replica->stray_removed = true;
-        replica_rename_to_stray(
-            replica,
-            "the replica belongs to a deleted topic with the same name, or has lost its topic id");
+        replica_rename_other_topic(replica);
         return;
     }
     if (opened->error != ERR_NONE) {

@@ -348,8 +348,16 @@ void metadata_publisher_start(struct broker *broker)
 static void warn_no_leader(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, no_leader_warning);
-    env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
-                          "majority of the voters, or all of them in a new cluster");
+    if (quorum_lacks_metadata(broker->quorum)) {
+        env_warn(broker->env,
+                 "metadata quorum: still no leader. This node holds partitions, but the metadata "
+                 "log in %s is empty, so it joins a quorum but does not create a cluster. Start "
+                 "the other controllers, or " QUORUM_MISSING_METADATA_REMEDY,
+                 broker->settings->metadata_dir);
+    } else {
+        env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
+                              "majority of the voters, or all of them in a new cluster");
+    }
     env_timer_after(broker->env, timer, PEERS_WARNING_INTERVAL_MS);
     duplicate_leader_check(broker);
 }

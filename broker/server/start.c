@@ -208,14 +208,10 @@ static bool check_metadata_location(struct broker *broker)
             return false;
         }
         if (creates_cluster && log_dir_partition_count(dir) > 0) {
-            server_fail(
-                broker, BROKER_EXIT_REFUSED,
-                "%s holds partitions, but the metadata directory %s has no metadata log: mount its "
-                "disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC
-                "-0. If the disk is lost, "
-                "follow \"Recovering from a lost quorum\" in operations.md, or move the partitions "
-                "away to start an empty cluster",
-                log_dir_path(dir), settings->metadata_dir);
+            server_fail(broker, BROKER_EXIT_REFUSED,
+                        "%s holds partitions, but the metadata directory %s has no metadata "
+                        "log: " QUORUM_MISSING_METADATA_REMEDY,
+                        log_dir_path(dir), settings->metadata_dir);
             return false;
         }
     }
@@ -495,6 +491,12 @@ static int32_t controller_endpoints(const struct broker *broker, struct quorum_e
     return count;
 }
 
+static void find_partition(void *found, const char *topic, UNUSED int32_t partition,
+                           UNUSED const struct uuid *topic_id)
+{
+    *(bool *)found |= strcmp(topic, QUORUM_TOPIC) != 0;
+}
+
 static struct quorum_config quorum_config_of(struct broker *broker)
 {
     const struct broker_settings *settings = broker->settings;
@@ -519,6 +521,9 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     }
     config.endpoint_count = controller_endpoints(broker, config.endpoints, QUORUM_ENDPOINTS_MAX);
     config.is_controller = (settings->roles & BROKER_ROLE_CONTROLLER) != 0;
+    for (int i = 0; i < broker->dir_count; i++) {
+        log_dir_each_unopened(broker->dirs[i], find_partition, &config.holds_partitions);
+    }
     config.auto_join = settings_bool(settings->values, "controller.quorum.auto.join.enable");
     config.election_timeout_ms =
         settings_int(settings->values, "controller.quorum.election.timeout.ms");
@@ -573,6 +578,16 @@ static bool was_quorum_recovered(void *ctx)
     return quorum_epoch(broker->quorum) >= QUORUM_RECOVERY_EPOCH_GAP;
 }
 
+static int64_t epoch_checksum(void *ctx, int32_t epoch)
+{
+    return quorum_epoch_checksum(((struct broker *)ctx)->quorum, epoch);
+}
+
+static bool is_contradicted(void *ctx, int64_t offset, int32_t epoch, int64_t checksum)
+{
+    return quorum_contradicts(((struct broker *)ctx)->quorum, offset, epoch, checksum);
+}
+
 static void abandon_jobs(void *ctx)
 {
     struct broker *broker = ctx;
@@ -604,6 +619,8 @@ static void open_quorum(struct broker *broker)
                                        .topic_settings = module_config_topic,
                                        .throttle_rates = module_config_throttle_rates,
                                        .is_cordoned = module_config_dir_is_cordoned,
+                                       .epoch_checksum = epoch_checksum,
+                                       .is_contradicted = is_contradicted,
                                        .became_leader = on_became_leader,
                                        .lost_leadership = on_lost_leadership,
                                        .logs_opened = on_settled,

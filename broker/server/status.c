@@ -41,7 +41,10 @@ static struct broker_status describe_startup(const struct broker *broker)
         return in_progress("starting: the controllers have another metadata history; see the log");
     }
     if (quorum_leader(broker->quorum) < 0) {
-        return in_progress("starting: waiting for a leader of the metadata quorum");
+        return in_progress("starting: waiting for a leader of the metadata quorum%s",
+                           quorum_lacks_metadata(broker->quorum)
+                               ? "; this node has partitions but no metadata"
+                               : "");
     }
     if (broker->registration.phase < REGISTRATION_ACCEPTED) {
         return in_progress("starting: registering with the controller");

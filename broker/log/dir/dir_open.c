@@ -41,7 +41,7 @@ struct open_task {
     size_t entry_count;
     size_t entry_capacity;
     struct list remnants;
-    char **deletions;
+    char **deletions; /* the paths that end in -delete or -stray */
     size_t deletion_count;
     size_t deletion_capacity;
     int64_t free_bytes;
@@ -117,6 +117,12 @@ static enum err find_or_create_directory(struct open_task *t, struct env_fs *fs)
     return e == ERR_NONE || t->must_be_formatted ? e : create_directories(fs, t->task.path, text);
 }
 
+static bool has_suffix(const char *name, const char *suffix)
+{
+    const char *last = strrchr(name, '-');
+    return last != NULL && last != name && strcmp(last, suffix) == 0;
+}
+
 static void on_name(void *ctx, const char *name, bool is_dir)
 {
     struct open_task *t = ctx;
@@ -130,7 +136,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     if (!is_dir || length >= LOG_NAME_MAX || remnants_add(&t->remnants, name, &unknown_id)) {
         return;
     }
-    if (length > 7 && strcmp(name + length - 7, "-delete") == 0) {
+    if (has_suffix(name, "-delete") || has_suffix(name, "-stray")) {
         *MEM_PUSH(t->deletions, t->deletion_count, t->deletion_capacity) =
             path_join(t->task.path, name);
     } else if (partition_name_parse(name, topic, sizeof topic, &partition)) {
@@ -525,7 +531,8 @@ static bool was_being_deleted(const struct open_task *t, const struct dir_entry 
     size_t length = strlen(entry->name);
     FOR_EACH(path, t->deletions, t->deletion_count) {
         const char *name = strrchr(*path, '/') + 1;
-        if (strncmp(name, entry->name, length) == 0 && name[length] == '.') {
+        if (strncmp(name, entry->name, length) == 0 && name[length] == '.' &&
+            has_suffix(name, "-delete")) {
             return true;
         }
     }
@@ -621,7 +628,7 @@ static void open_finished(struct task *task)
         dir_record_space(dir, t->free_bytes, t->total_bytes);
         list_splice(&dir->remnants, &t->remnants);
         for (size_t i = 0; i < t->deletion_count; i++) {
-            if (!held_logs_adopt(dir, t->deletions[i])) {
+            if (!held_logs_adopt(dir, t->deletions[i]) && has_suffix(t->deletions[i], "-delete")) {
                 dir_remove_later(dir, t->deletions[i], 0, 0);
             }
         }

@@ -1,15 +1,18 @@
 /* A held log is a directory TOPIC-PARTITION.heldFIELDS-delete, which Apache Kafka and earlier
  * releases remove when they start. The fields replace its lines in the checkpoint files. A
  * partition that was never written gets an empty directory, so a missing one always means loss.
+ * An unassigned stray is TOPIC-PARTITION.leftFIELDS-stray.
  *
  * All jobs use the directory's bulk queue, and so run in order. */
 #include "broker/log/dir/held_logs.h"
 
 #include "broker/log/log_internal.h"
 
-#define HELD_TAG ".held"
+#define HELD_TAG  ".held"
+#define STRAY_TAG ".left"
+
 /* The topic's name is shortened, so that the file name has at most 255 bytes. */
-#define HELD_NAME "/%.100s-%d" HELD_TAG
+enum { TOPIC_BYTES_MAX = 64, TAG_BYTES = sizeof HELD_TAG - 1 };
 
 enum {
     HELD_SINCE_MS,
@@ -18,6 +21,9 @@ enum {
     HELD_HIGH_WATERMARK,
     HELD_RECOVERY_POINT,
     HELD_FIRST_DIRTY,
+    HELD_MARK_OFFSET, /* Release 0.10.0 wrote none of the fields from here on. */
+    HELD_MARK_EPOCH,
+    HELD_MARK_CHECKSUM,
     HELD_FIELDS
 };
 
@@ -30,6 +36,8 @@ struct held_log {
     struct held_key key;
     int64_t fields[HELD_FIELDS];
     uint64_t checkpoint; /* Once the log is being brought back, the write that has its offsets. */
+    bool is_stray;
+    bool was_confirmed;
     char *path;
     UT_hash_handle hh;
 };
@@ -41,6 +49,8 @@ struct held_task {
     char *from;              /* NULL if the partition has no directory. */
     char *to;
     bool is_erased;
+    bool lacked_space;
+    bool may_start_empty; /* An operator may have deleted the directory to bring back. */
     int64_t free_bytes;
     int64_t total_bytes;
 };
@@ -84,6 +94,26 @@ static void erase_run(struct task *task, struct env_fs *fs)
     task->error = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
 }
 
+/* The stray gets a name that held_logs_adopt() does not know. */
+static void abandon_run(struct task *task, struct env_fs *fs)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    enum err e = env_fs_rename(fs, t->from, t->to, &task->text);
+    task->error = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+}
+
+static void abandon_finished(struct task *task)
+{
+    if (task->error == ERR_NONE) {
+        env_warn(task->dir->env,
+                 "%s is outdated by another copy of its partition; delete it when you no longer "
+                 "need the data",
+                 CONTAINER_OF(task, struct held_task, task)->to);
+    } else if (task->error != ERR_NOT_FOUND) {
+        (void)task_handle_write_error(task, "rename an outdated stray replica in");
+    }
+}
+
 static void erase_finished(struct task *task)
 {
     struct log_dir *dir = task->dir;
@@ -100,14 +130,16 @@ static void erase_finished(struct task *task)
     }
 }
 
-static void erase_held(struct log_dir *dir, struct held_log *held)
+/* Erases a held log, or turns an unassigned stray into an ordinary one. */
+static void end_held(struct log_dir *dir, struct held_log *held)
 {
-    static const struct task_ops task_ops = {erase_run, erase_finished, release_held_task};
-    struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    static const struct task_ops erase = {erase_run, erase_finished, release_held_task};
+    static const struct task_ops abandon = {abandon_run, abandon_finished, release_held_task};
+    struct held_task *task = task_new(sizeof *task, dir, NULL, held->is_stray ? &abandon : &erase);
     task->from = mem_strdup(held->path);
     task->to = mem_strdup(held->path);
     strrchr(task->to, '.')[1] = '_';
-    dir->held.erasing_count++;
+    dir->held.erasing_count += !held->is_stray;
     task_submit(&task->task, dir->bulk_queue);
     forget_held(dir, held);
 }
@@ -117,20 +149,21 @@ bool held_logs_adopt(struct log_dir *dir, const char *path)
     struct held_log found = {0};
     char id[UUID_TEXT_BYTES] = "";
     char *at = strrchr(strrchr(path, '/'), '.');
-    if (at == NULL || sscanf(at, HELD_TAG "%22s", id) != 1 ||
-        !uuid_parse(id, &found.key.topic_id)) {
+    found.is_stray = strcmp(strrchr(path, '-'), "-stray") == 0;
+    if (at == NULL || strncmp(at, found.is_stray ? STRAY_TAG : HELD_TAG, TAG_BYTES) != 0 ||
+        sscanf(at + TAG_BYTES, "%22s", id) != 1 || !uuid_parse(id, &found.key.topic_id)) {
         return false;
     }
-    found.key.partition = (int32_t)strtol(at + strlen(HELD_TAG) + strlen(id), &at, 16);
-    for (int i = 0; i < HELD_FIELDS && *at == '_'; i++) {
-        found.fields[i] = (int64_t)(strtoull(at + 1, &at, 16) - 1);
+    found.key.partition = (int32_t)strtol(at + TAG_BYTES + strlen(id), &at, 16);
+    for (int i = 0; i < HELD_FIELDS; i++) {
+        found.fields[i] = *at == '_' ? (int64_t)(strtoull(at + 1, &at, 16) - 1) : -1;
     }
     struct held_log *held = find_held(dir, found.key);
     if (held != NULL && held->fields[HELD_SINCE_MS] > found.fields[HELD_SINCE_MS]) {
         return false;
     }
     if (held != NULL) {
-        erase_held(dir, held);
+        end_held(dir, held);
     }
     found.path = mem_strdup(path);
     held = mem_dup(&found, sizeof found);
@@ -143,9 +176,11 @@ bool held_logs_explain(const struct log_dir *dir, const char *topic, int32_t par
                        int64_t high_watermark)
 {
     char name[LOG_NAME_MAX];
-    snprintf(name, sizeof name, HELD_NAME, topic, (int)partition);
+    snprintf(name, sizeof name, "%s-%d.", topic, (int)partition);
+    size_t length = strlen(topic) > TOPIC_BYTES_MAX ? TOPIC_BYTES_MAX : strlen(name);
     HASH_FOREACH(held, dir->held.logs) {
-        if (held->key.partition == partition && strstr(held->path, name) != NULL &&
+        if (held->key.partition == partition &&
+            strncmp(strrchr(held->path, '/') + 1, name, length) == 0 &&
             held->fields[HELD_HIGH_WATERMARK] >= high_watermark) {
             return true;
         }
@@ -159,7 +194,9 @@ static void hold_run(struct task *task, struct env_fs *fs)
     enum err e = t->from != NULL ? env_fs_rename(fs, t->from, t->to, &task->text)
                                  : env_fs_mkdir(fs, t->to, &task->text);
     t->is_erased = e != ERR_NONE;
+    /* The topic is deleted and its name must become free, so a full disk ends this hold first. */
     if (e == ERR_NO_SPACE && t->from != NULL) {
+        t->lacked_space = true;
         e = dir_remove_tree(fs, t->from, true, &task->text);
     }
     /* The checkpoint write that follows also syncs the log directory, but must not overtake this.
@@ -174,6 +211,12 @@ static void hold_finished(struct task *task)
     struct log *waiting = t->entry->log;
     struct held_log *held = find_held(task->dir, t->key);
     t->entry->renaming = false;
+    if (t->lacked_space) {
+        env_warn(task->dir->env,
+                 "erasing %s, a replica of a deleted topic, before its time: the disk lacks the "
+                 "space to rename it",
+                 t->from);
+    }
     if (t->is_erased && held != NULL && !is_held_needed(task->dir, held)) {
         forget_held(task->dir, held);
     }
@@ -188,47 +231,66 @@ static void hold_finished(struct task *task)
     }
 }
 
+/* Without a mark, the path is a stray's. */
+static char *path_for(const struct log_dir *dir, const struct dir_entry *entry,
+                      const struct uuid *topic_id, int64_t bytes, const struct held_mark *mark)
+{
+    struct held_mark at = mark != NULL ? *mark : (struct held_mark){-1, -1, -1};
+    const int64_t fields[HELD_FIELDS] = {env_retention_start_ms(dir->env),
+                                         bytes,
+                                         entry->start,
+                                         entry->high_watermark,
+                                         entry->recovery_point,
+                                         entry->first_dirty_offset,
+                                         at.offset,
+                                         at.epoch,
+                                         at.epoch_checksum};
+    struct bytes path = {0};
+    bytes_printf(&path, "%s/%.*s-%d%s%s%x", dir->path, TOPIC_BYTES_MAX, entry->topic,
+                 (int)entry->partition, mark != NULL ? HELD_TAG : STRAY_TAG, UUID_TEXT(topic_id),
+                 (unsigned)entry->partition);
+    for (int i = 0; i < (mark != NULL ? HELD_FIELDS : HELD_MARK_OFFSET); i++) {
+        bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
+    }
+    bytes_printf(&path, "%s", mark != NULL ? "-delete" : "-stray");
+    return (char *)path.data;
+}
+
+char *held_logs_stray_path(const struct log_dir *dir, const struct dir_entry *entry)
+{
+    return path_for(dir, entry, &entry->topic_id, 0, NULL);
+}
+
 void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
-                   const struct uuid *topic_id, int64_t bytes)
+                   const struct uuid *topic_id, int64_t bytes, struct held_mark mark)
 {
     static const struct task_ops task_ops = {hold_run, hold_finished, release_held_task};
     struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
     if (dir->failed) {
         return;
     }
-    const int64_t fields[HELD_FIELDS] = {env_retention_start_ms(dir->env),
-                                         bytes,
-                                         entry->start,
-                                         entry->high_watermark,
-                                         entry->recovery_point,
-                                         entry->first_dirty_offset};
-    struct bytes path = {0};
-    bytes_printf(&path, "%s" HELD_NAME "%s%x", dir->path, topic, (int)partition,
-                 UUID_TEXT(topic_id), (unsigned)partition);
-    for (int i = 0; i < HELD_FIELDS; i++) {
-        bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
-    }
-    bytes_printf(&path, "-delete");
     struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->key = (struct held_key){*topic_id, partition};
     task->entry = entry;
     task->from = entry->on_disk ? path_join(dir->path, entry->name) : NULL;
-    task->to = (char *)path.data;
+    task->to = path_for(dir, entry, topic_id, bytes, &mark);
     if (find_held(dir, task->key) != NULL) {
-        erase_held(dir, find_held(dir, task->key));
+        end_held(dir, find_held(dir, task->key));
     }
-    (void)held_logs_adopt(dir, task->to);
+    bool is_listed = held_logs_adopt(dir, task->to);
+    ASSERT(is_listed);
+    find_held(dir, task->key)->was_confirmed = true;
     entry->renaming = true;
     task_submit(&task->task, dir->bulk_queue);
 }
 
-void held_logs_add_closed(struct log *log)
+void held_logs_add_closed(struct log *log, struct held_mark mark)
 {
     char topic[LOG_NAME_MAX];
     int32_t partition = 0;
     bool is_named = partition_name_parse(log->name, topic, sizeof topic, &partition);
     ASSERT(is_named && log->state == LOG_CLOSED);
-    held_logs_add(log->dir, topic, partition, &log->topic_id, log->bytes);
+    held_logs_add(log->dir, topic, partition, &log->topic_id, log->bytes, mark);
     log_free(log);
 }
 
@@ -247,10 +309,20 @@ int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t par
     return exists ? INT64_MAX : -1;
 }
 
+bool held_logs_has_stray(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition)
+{
+    const struct held_log *held = find_held(dir, (struct held_key){*topic_id, partition});
+    return held != NULL && held->is_stray;
+}
+
 static void bring_back_run(struct task *task, struct env_fs *fs)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
     enum err e = env_fs_rename(fs, t->from, t->to, &task->text);
+    t->is_erased = e == ERR_NOT_FOUND && t->may_start_empty;
+    if (t->is_erased) {
+        return;
+    }
     if (e == ERR_NOT_FOUND) {
         /* An empty directory does not open if the checkpoints expect records. */
         e = env_fs_mkdir(fs, t->to, &task->text);
@@ -262,6 +334,7 @@ static void bring_back_run(struct task *task, struct env_fs *fs)
 static void bring_back_finished(struct task *task)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    struct log *waiting = t->entry->log;
     t->entry->renaming = false;
     if (task_handle_write_error(task, "undelete a partition in")) {
         /* The next attempt follows this write, which waits for free space. */
@@ -270,8 +343,11 @@ static void bring_back_finished(struct task *task)
     } else {
         forget_held(task->dir, find_held(task->dir, t->key));
     }
-    if (t->entry->log != NULL) { /* The open fails at once if the directory goes offline. */
-        log_open_step(t->entry->log);
+    if (t->is_erased) {
+        dir_entry_discard(task->dir, t->entry);
+    }
+    if (waiting != NULL) { /* The open fails at once if the directory goes offline. */
+        log_open_step(waiting);
     }
 }
 
@@ -288,6 +364,10 @@ bool held_logs_delay_open(struct log *log)
         return false;
     }
     if (held->checkpoint == 0) {
+        if (held->is_stray) {
+            env_warn(dir->env, "%s is assigned to this broker again; taking %s back", log->name,
+                     held->path);
+        }
         dir_entry_mark_stored(dir, entry);
         entry->start = held->fields[HELD_START];
         entry->high_watermark = held->fields[HELD_HIGH_WATERMARK];
@@ -300,20 +380,59 @@ bool held_logs_delay_open(struct log *log)
         task->entry = entry;
         task->from = mem_strdup(held->path);
         task->to = mem_strdup(log->path);
+        /* Only a replica that cannot be elected needs its topic id. */
+        task->may_start_empty = held->is_stray && log->config->needs_topic_id;
         entry->renaming = true;
         task_submit(&task->task, dir->bulk_queue);
     }
     return true;
 }
 
-void held_logs_prune(struct log_dir *dir, held_log_filter *keeps)
+static struct held_facts facts_of(const struct held_log *held)
 {
+    const int64_t *fields = held->fields;
+    return (struct held_facts){
+        .topic_id = &held->key.topic_id,
+        .partition = held->key.partition,
+        .is_stray = held->is_stray,
+        .was_confirmed = held->was_confirmed,
+        .since_ms = fields[HELD_SINCE_MS],
+        .mark = {fields[HELD_MARK_OFFSET], fields[HELD_MARK_EPOCH], fields[HELD_MARK_CHECKSUM]}};
+}
+
+void held_logs_prune(struct log_dir *dir, held_log_judge *judge)
+{
+    const char *example = NULL;
+    int unexplained = 0;
+    int erased = 0;
     HASH_FOREACH(held, dir->held.logs) {
-        if (!dir->failed && !keeps(dir->held.ctx, dir, &held->key.topic_id, held->key.partition) &&
-            !is_held_needed(dir, held)) {
-            erase_held(dir, held);
+        if (dir->failed || is_held_needed(dir, held)) {
+            continue;
+        }
+        struct held_facts facts = facts_of(held);
+        enum held_verdict verdict = judge(dir->held.ctx, &facts);
+        held->was_confirmed |= verdict == HELD_CURRENT;
+        if (verdict == HELD_ENDED) {
+            erased += !held->is_stray;
+            end_held(dir, held);
+        } else if (verdict == HELD_UNEXPLAINED) {
+            example = held->path;
+            unexplained++;
         }
     }
+    if (erased > 0) {
+        env_info(dir->env, "erasing %d replica(s) of deleted topics in %s: their holds have ended",
+                 erased, dir->path);
+    }
+    if (unexplained > dir->held.unexplained_count) {
+        env_warn(dir->env,
+                 "keeping %d replica(s) of deleted topics, such as %s: the metadata neither holds "
+                 "them nor shows that their holds have ended. If the metadata is empty or an old "
+                 "copy, stop the cluster and put the current one back. Otherwise you may delete "
+                 "these directories",
+                 unexplained, example);
+    }
+    dir->held.unexplained_count = unexplained;
 }
 
 int64_t held_logs_margin_bytes(int64_t total_bytes)
@@ -341,7 +460,7 @@ static void measure_finished(struct task *task)
     bool lacks_room =
         must_erase || t->free_bytes < wanted_bytes + held_logs_margin_bytes(t->total_bytes);
     struct held_log *oldest = dir->held.logs;
-    while (oldest != NULL && is_held_needed(dir, oldest)) {
+    while (oldest != NULL && (oldest->is_stray || is_held_needed(dir, oldest))) {
         oldest = oldest->hh.next;
     }
     if (task_handle_write_error(task, "measure the free space of") || !lacks_room ||
@@ -356,7 +475,7 @@ static void measure_finished(struct task *task)
                  "erasing %s, a replica of a deleted topic, before its time: the disk lacks "
                  "space, inodes or quota",
                  oldest->path);
-        erase_held(dir, oldest);
+        end_held(dir, oldest);
     }
     reclaim_in(dir, wanted_bytes);
 }

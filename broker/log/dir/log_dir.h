@@ -166,6 +166,7 @@ struct dir_held_logs {
     held_log_filter *is_needed;
     void *ctx;
     int erasing_count;
+    int unexplained_count; /* as of the last held_logs_prune() */
     bool is_measuring;
     bool must_erase;    /* A write on the volume has failed, whatever the measurement shows. */
     uint64_t volume_id; /* See env_fs_volume_id(). */

@@ -27,6 +27,7 @@ struct rename_task {
     char *to;
     char *reason;             /* NULL for log_dir_set_aside */
     struct set_aside_log old; /* The path is NULL except for log_dir_put_back. */
+    bool may_return;          /* set by log_dir_rename_unassigned */
     log_done_fn *done;
     void *ctx;
 };
@@ -94,10 +95,13 @@ static void rename_finished(struct task *task)
         env_info(dir->env, "%s: its directory was renamed to %s", t->entry->name, t->to);
         dir_entry_discard(dir, t->entry);
     } else if (task->error == ERR_NONE) {
+        bool may_return = t->may_return && held_logs_adopt(dir, t->to);
         env_warn(dir->env,
-                 "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
-                 "it, so delete it when you no longer need the data",
-                 t->entry->name, t->reason, t->to);
+                 "%s: %s. Its directory was renamed to %s; the broker %s it, so delete it when you "
+                 "no longer need the data",
+                 t->entry->name, t->reason, t->to,
+                 may_return ? "takes it back if the metadata assigns it again, and never removes"
+                            : "will not read or remove");
         dir_entry_discard(dir, t->entry);
     } else {
         err_wrap(&task->text, "cannot rename stray replica %s", t->from);
@@ -123,8 +127,8 @@ static void rename_release(struct task *task)
 }
 
 static const char *start_rename(struct log_dir *dir, const char *topic, int32_t partition,
-                                const char *reason, const struct set_aside_log *old,
-                                log_done_fn *done, void *ctx)
+                                const char *reason, bool may_return,
+                                const struct set_aside_log *old, log_done_fn *done, void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
@@ -134,9 +138,14 @@ static const char *start_rename(struct log_dir *dir, const char *topic, int32_t 
     struct rename_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->entry = entry;
     task->from = path_join(dir->path, entry->name);
-    task->to = old != NULL && old->path == NULL
-                   ? remnant_set_aside_path(dir, topic, partition, old)
-                   : dir_unique_path(dir, topic, partition, reason != NULL ? "-stray" : "-delete");
+    task->may_return = may_return;
+    if (may_return) {
+        task->to = held_logs_stray_path(dir, entry);
+    } else if (old != NULL && old->path == NULL) {
+        task->to = remnant_set_aside_path(dir, topic, partition, old);
+    } else {
+        task->to = dir_unique_path(dir, topic, partition, reason != NULL ? "-stray" : "-delete");
+    }
     if (old != NULL && old->path != NULL) {
         task->old = *old;
         task->old.path = mem_strdup(old->path);
@@ -151,19 +160,28 @@ static const char *start_rename(struct log_dir *dir, const char *topic, int32_t 
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
                           const char *reason, log_done_fn *done, void *ctx)
 {
-    (void)start_rename(dir, topic, partition, reason, NULL, done, ctx);
+    (void)start_rename(dir, topic, partition, reason, false, NULL, done, ctx);
+}
+
+void log_dir_rename_unassigned(struct log_dir *dir, const char *topic, int32_t partition,
+                               const struct uuid *rejected_id, const char *reason,
+                               log_done_fn *done, void *ctx)
+{
+    const struct uuid *id = &dir_find_entry(dir, topic, partition)->topic_id;
+    bool may_return = !uuid_is_zero(id) && (rejected_id == NULL || !uuid_equal(id, rejected_id));
+    (void)start_rename(dir, topic, partition, reason, may_return, NULL, done, ctx);
 }
 
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
                               const struct set_aside_log *kept, log_done_fn *done, void *ctx)
 {
-    return start_rename(dir, topic, partition, NULL, kept, done, ctx);
+    return start_rename(dir, topic, partition, NULL, false, kept, done, ctx);
 }
 
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
                       const struct set_aside_log *old, log_done_fn *done, void *ctx)
 {
-    (void)start_rename(dir, topic, partition, NULL, old, done, ctx);
+    (void)start_rename(dir, topic, partition, NULL, false, old, done, ctx);
 }
 
 void log_dir_remove_stray(struct log_dir *dir, const char *path)
