@@ -251,12 +251,29 @@ static void add_flood(const struct model *m, const struct model_broker *b, enum 
     }
 }
 
+/* Nodes that refuse each other only look down or unreachable. An unclean election or a drain would
+ * act on metadata that may be the wrong one, so this replaces the remedy. */
+static bool explain_other_history(const struct model *m, struct model_cause *c)
+{
+    if (!ARRAY_ANY(b, m->brokers, m->broker_count,
+                   b->alive && broker_status_of(b)->sees_other_history)) {
+        return false;
+    }
+    text_add(c->symptoms, "%snodes have different metadata histories", separator(c->symptoms));
+    text_format(c->remedy,
+                "stop the nodes that run without their disks or from old copies, and "
+                "mount their disks; see \"Recovering from a lost quorum\" in operations.md");
+    return true;
+}
+
 /* Completes the remedy with the command for `b`, which has the fault. */
 static void add_command(const struct model *m, const struct model_broker *b, enum fault fault,
                         struct model_cause *c)
 {
     if (fault == DOWN) {
-        broker_advice_add_for_down(m, b, c->remedy);
+        if (!explain_other_history(m, c)) {
+            broker_advice_add_for_down(m, b, c->remedy);
+        }
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
     } else if (c->reason == MODEL_REASON_SLOW_BROKER) {
@@ -328,6 +345,7 @@ static void add_broker_causes(struct diagnosis *d)
         add_partition_symptoms(d, NO_FAULT, c, c->what);
         text_add(c->remedy, ": barnabas partition %s",
                  rest[MODEL_OFFLINE] > 0 ? "elect-unclean" : "list");
+        (void)explain_other_history(d->m, c);
     }
 }
 
@@ -341,6 +359,7 @@ static void add_quorum_cause(struct diagnosis *d)
         text_add(c->symptoms, "%d of %d voters unreachable, ", n.unreachable, n.all);
     }
     text_add(c->symptoms, "the metadata quorum is lost");
+    (void)explain_other_history(d->m, c);
 }
 
 /* Returns true if the condition is a request that failed for lack of rights. */

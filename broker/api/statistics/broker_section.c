@@ -5,6 +5,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
+#include "broker/quorum/quorum.h"
 #include "broker/replica/hung_disks.h"
 #include "common/base/config.h"
 #include "common/base/version.h"
@@ -208,6 +209,8 @@ void statistics_begin_broker(struct statistics_call *call)
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);
     out->doubted_clocks.count = api->statistics.doubted_clock_count;
+    out->sees_other_history = api->quorum != NULL && (quorum_refuses_peers(api->quorum) ||
+                                                      quorum_rejects_requests(api->quorum));
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);

@@ -84,6 +84,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     reports_pauses bool 0- tag 2 0-  # If false, as in 0.9.0, the list may lack pauses.
     # Up to 8 brokers and controllers whose wall clocks are in doubt, as far as this broker knows.
     doubted_clocks []int32 0- tag 3 0-
+    # The node has recently refused a controller, or a node's request, from another metadata history.
+    sees_other_history bool 0- tag 4 0-
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.

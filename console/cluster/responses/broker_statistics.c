@@ -188,6 +188,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     for (int32_t i = 0; i < s->doubted_clock_count; i++) {
         s->doubted_clocks[i] = r->broker->doubted_clocks.items[i];
     }
+    s->sees_other_history = r->broker->sees_other_history;
     read_pauses(draft, b, r, now_ms);
     find_blocked_dirs(draft, b, r->broker);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
