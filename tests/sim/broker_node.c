@@ -415,6 +415,7 @@ static void on_ready(void *ctx, struct broker *broker)
     struct server *server = ctx;
     (void)broker;
     server->ready = true;
+    server->was_ever_ready = true;
     sim_note(server->simulation->sim, "server %d is ready", server->id);
 }
 

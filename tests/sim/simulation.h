@@ -71,6 +71,7 @@ struct server {
     bool formatted;     /* Storage needs no formatting before the next start. */
     bool formatting;
     bool ready;
+    bool was_ever_ready;
     bool stopping;         /* A shutdown is in progress. */
     int64_t stop_us;       /* When the shutdown was requested. */
     int64_t down_until_us; /* See server_keep_down. */

@@ -349,11 +349,20 @@ static bool has_same_bytes(const struct flipped_bytes *flip)
     return true;
 }
 
+/* Wrong metadata may have renamed the directory to a stray, which the server will take back. */
+static bool may_be_in_stray(const struct flipped_bytes *flip)
+{
+    const struct server *server = flip->server;
+    return server->simulation->misses_disks && !sim_disk_exists(server->node, flip->path) &&
+           (server->simulation->servers_without_disks > 0 || !server->ready ||
+            (!server->stopping && !replicas_logs_opened(server->broker->replicas)));
+}
+
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
-    if (missing_disks_is_unmounted(flip->server, flip->path)) {
-        return true; /* The damage returns with the disk. */
+    if (missing_disks_is_unmounted(flip->server, flip->path) || may_be_in_stray(flip)) {
+        return true; /* The damage returns with the disk or the directory. */
     }
     /* A power failure may undo the renaming of a segment that local retention has deleted. */
     char renamed[sizeof flip->path + sizeof ".deleted"];

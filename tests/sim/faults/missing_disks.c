@@ -7,7 +7,9 @@
 
 enum { GAP_MAX_MS = 4000, ABSENCE_MIN_MS = 500, ABSENCE_MAX_MS = 8000, RESTART_MAX_MS = 3000 };
 
-#define EMPTY_DIR "/empty"
+#define EMPTY_DIR          "/empty"
+#define METADATA_LOG       SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0"
+#define MOVED_METADATA_LOG "/moved-metadata"
 
 static const char *const mounts[][2] = {{SERVER_SECOND_DIR, "/unmounted-b"},
                                         {SERVER_METADATA_DIR, "/unmounted-a"}};
@@ -65,6 +67,13 @@ static void mount_disks(void *ctx)
     server_crash(server, SIM_POWER);
     missing_disks_stop_substitute(server);
     sim_disk_remove(server->node, EMPTY_DIR);
+    if (sim_disk_exists(server->node, MOVED_METADATA_LOG)) {
+        /* A substitute would join the real quorum, and replicate unseen by the checkers. */
+        FOR_EACH_MUTABLE(other, run->servers, run->server_count) {
+            missing_disks_stop_substitute(other);
+        }
+        sim_disk_rename(server->node, MOVED_METADATA_LOG, METADATA_LOG);
+    }
     for (size_t i = 0; i < ARRAY_LENGTH(mounts); i++) {
         AUTO_FREE char *meta = path_join(mounts[i][0], DIR_META_FILE);
         if (!sim_disk_exists(server->node, mounts[i][1])) {
@@ -127,8 +136,9 @@ static void boot_without_disks(struct server *server)
     }
 }
 
-static struct broker_settings *empty_controller_settings(const struct server *server,
-                                                         const char *cluster_id, bool is_trimmed)
+/* `own_lines` has further settings, one on each line. */
+static struct broker_settings *substitute_settings(const struct server *server,
+                                                   const char *own_lines)
 {
     const struct simulation *run = server->simulation;
     struct broker_settings *settings = broker_settings_new();
@@ -141,13 +151,9 @@ static struct broker_settings *empty_controller_settings(const struct server *se
         }
     }
     bytes_printf(&lines,
-                 "\nnode.id=%d\nprocess.roles=controller\nlisteners=CONTROLLER://%s:9093\n"
-                 "controller.listener.names=CONTROLLER\nlog.dirs=" EMPTY_DIR "\ncluster.id=%s\n"
+                 "\nnode.id=%d\ncontroller.listener.names=CONTROLLER\n"
                  "controller.quorum.election.timeout.ms=200\nleader.recovery.timeout.ms=0\n%s",
-                 server->id, server->host, cluster_id,
-                 is_trimmed ? "metadata.log.max.record.bytes.between.snapshots=200\n"
-                              "metadata.max.retention.bytes=1\n"
-                            : "");
+                 server->id, own_lines);
     char *rest = NULL;
     for (char *line = strtok_r((char *)lines.data, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
@@ -157,6 +163,20 @@ static struct broker_settings *empty_controller_settings(const struct server *se
     enum err error = broker_settings_check(settings, NULL);
     ASSERT(error == ERR_NONE);
     return settings;
+}
+
+static struct broker_settings *empty_controller_settings(const struct server *server,
+                                                         const char *cluster_id, bool is_trimmed)
+{
+    LOCAL_BYTES(lines);
+    bytes_printf(&lines,
+                 "process.roles=controller\nlisteners=CONTROLLER://%s:9093\n"
+                 "log.dirs=" EMPTY_DIR "\ncluster.id=%s\n%s",
+                 server->host, cluster_id,
+                 is_trimmed ? "metadata.log.max.record.bytes.between.snapshots=200\n"
+                              "metadata.max.retention.bytes=1\n"
+                            : "");
+    return substitute_settings(server, (const char *)lines.data);
 }
 
 /* Each election raises the new quorum's epoch and lengthens its log. */
@@ -192,6 +212,47 @@ static void format_all_controllers(struct simulation *run)
     }
 }
 
+/* The clients do not know the broker's port, so they write nothing to the wrong cluster. */
+static struct broker_settings *settings_with_real_dirs(const struct server *server)
+{
+    LOCAL_BYTES(lines);
+    bytes_printf(&lines,
+                 "metadata.log.dir=" EMPTY_DIR "\nlog.dirs=" SERVER_METADATA_DIR
+                 "%s\nprocess.roles=%s\nlisteners=",
+                 server->settings->log_dirs.count > 1 ? "," SERVER_SECOND_DIR : "",
+                 !server->is_broker      ? "controller"
+                 : server->is_controller ? "broker,controller"
+                                         : "broker");
+    if (server->is_broker) {
+        bytes_printf(&lines, "PLAINTEXT://%s:9192%s", server->host,
+                     server->is_controller ? "," : "");
+    }
+    if (server->is_controller) {
+        bytes_printf(&lines, "CONTROLLER://%s:9093", server->host);
+    }
+    return substitute_settings(server, (const char *)lines.data);
+}
+
+/* Voters that hold no partitions create a cluster, whose brokers take their replicas for strays.
+ * As above, every server must have had metadata. */
+static void boot_all_without_metadata(struct simulation *run)
+{
+    if (run->dynamic || run->server_count == 1 ||
+        !ARRAY_ALL(server, run->servers, run->server_count,
+                   server->was_ever_ready && !server_is_absent(server) &&
+                       sim_disk_exists(server->node, METADATA_LOG))) {
+        return;
+    }
+    sim_note(run->sim, "all servers boot without their metadata logs");
+    run->stats->false_quorums++;
+    FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
+        begin_absence(server, RESTART_MAX_MS / 2, true);
+        sim_disk_rename(server->node, METADATA_LOG, MOVED_METADATA_LOG);
+        server->substitute_settings = settings_with_real_dirs(server);
+        start_substitute(server, server->substitute_settings);
+    }
+}
+
 static void on_timer(void *ctx)
 {
     struct simulation *run = ctx;
@@ -199,7 +260,9 @@ static void on_timer(void *ctx)
         return;
     }
     if (run->servers_without_disks == 0 && run->wiped == NULL && run->wiped_voter == NULL) {
-        if (random_chance(run, 50)) {
+        if (random_chance(run, 25)) {
+            boot_all_without_metadata(run);
+        } else if (random_chance(run, 50)) {
             format_all_controllers(run);
         } else {
             boot_without_disks(&run->servers[random_below(run, run->server_count)]);
