@@ -12,7 +12,7 @@ import pytest
 from tests.integration.test_failover import PARTITIONS, Load
 from tests.support import guide_steps
 from tests.support.cluster import Cluster
-from tests.support.programs import BARNABASD
+from tests.support.programs import BARNABAS, BARNABASD
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
 PAGE, CREATE, RECOVER = 'operations.md', 'A three-node cluster', 'Recovering from a lost quorum'
@@ -209,12 +209,26 @@ class Guide(unittest.TestCase):
             node.start(wait=False)
         self.cluster.until('the empty nodes have formed a quorum', lambda: self.cluster.console('quorum'))
         self.cluster.command('topic', 'create', 'other', '1', '1')
+        broker.start(wait=False).wait_log('another metadata history')
+        self.assertEqual(first.stop(), 0)  # Its checkpoints and manifest now describe the other history.
         shutil.rmtree(Path(self.cluster.root, 'survivors'))
         self.lose_nodes([second, third])
         self.configure()
         self.assertIn('different metadata histories', self.step(RECOVER, 5, first, status=3))
         shutil.move(Path(first.data, METADATA), self.cluster.root)
         self.assertIn('with the metadata of node 4', self.step(RECOVER, 4, first, {'2,3': '1,2,3'}))
+        self.step(RECOVER, 5, first, {'2,3': '1,2,3'})
+        self.restart_and_verify({'orders': 4})
+
+    def test_recovery_after_truncating_the_damaged_log_of_the_controller(self):
+        first, second, third, _ = self.nodes
+        self.create_replicated_topic()
+        self.lose_nodes([second, third])
+        segment, = Path(first.data, METADATA).glob('*.log')
+        intact = segment.read_bytes()
+        segment.write_bytes(intact[:12 + int.from_bytes(intact[8:12], 'big')])
+        self.step(RECOVER, 5, first)
+        self.restart_and_verify({'orders': 4})
 
     @pytest.mark.long
     @pytest.mark.manual
@@ -271,3 +285,24 @@ class Guide(unittest.TestCase):
         self.step(CREATE, 3, self.nodes[0], start=False)
         self.step(RECOVER, 5, self.nodes[0], {'2,3': '1,2,3'})
         self.restart_and_verify({'orders': 4})
+
+
+def test_cluster_check_names_another_metadata_history():
+    cluster = Cluster(2, *('%s=%s' % item for item in SHORT_TIMEOUTS.items()), controllers=1).start()
+    controller, broker = cluster.brokers
+    cluster.command('topic', 'create', 'orders', '2', '1')
+    controller.stop()
+    shutil.copytree(controller.data, controller.root + '/old')
+    controller.start()
+    cluster.command('topic', 'create', 'late', '2', '2')
+    cluster.wait_in_sync('late', 2, 2)
+    controller.stop()
+    shutil.rmtree(controller.data)
+    os.rename(controller.root + '/old', controller.data)
+    controller.start()
+
+    def check(node):
+        return subprocess.run([BARNABAS, '-b', node.address, 'cluster', 'check'], capture_output=True, text=True, timeout=60).stdout
+    for node in controller, broker:
+        cluster.until('the check names the cause', lambda: 'different metadata histories' in check(node))
+        assert 'elect-unclean' not in check(node)
