@@ -48,8 +48,13 @@ struct unopened_search {
 static void hold_unopened(void *ctx, const char *topic, int32_t partition, const struct uuid *id)
 {
     const struct unopened_search *search = ctx;
-    if (held_topic_exists(search->manager->image, id)) {
-        held_logs_add(search->dir, topic, partition, id, 0, current_mark(search->manager));
+    const struct image *image = search->manager->image;
+    if (held_topic_exists(image, id)) {
+        LOCAL_ARENA(arena);
+        struct held_topic held;
+        /* An unreadable row keeps the log in any case. */
+        int64_t offset = held_topic_get(image, id, &arena, &held) ? held.deleted_offset : -1;
+        held_logs_add(search->dir, topic, partition, id, offset, current_mark(search->manager));
     }
 }
 

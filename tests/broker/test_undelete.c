@@ -371,7 +371,7 @@ static void copy_held_file(void *to, const char *path, const uint8_t *data, size
 {
     struct saved_file *file =
         ARRAY_FIND(item, (struct saved_file *)to, SAVED_FILES_MAX, item->path == NULL);
-    assert_non_null(file);
+    ASSERT(file != NULL);
     *file =
         (struct saved_file){arena_strdup(&f->arena, path), arena_dup(&f->arena, data, size), size};
 }

@@ -178,6 +178,36 @@ static void old_metadata_erases_no_held_replica(UNUSED void **state)
     assert_int_equal(count_records("held"), 10);
 }
 
+/* The old copy still holds the topic, and its hold ends. */
+static void old_metadata_erases_no_undeleted_replica(UNUSED void **state)
+{
+    start(ONE_BROKER);
+    struct uuid id = hold_topic("held");
+    save_metadata();
+    alter_hold(id, false);
+    brokers_produce(t, "held", 5);
+    boot_with_old_metadata();
+    alter_hold(id, true);
+    brokers_run(t, 35000);
+    boot_with_real_metadata();
+    assert_int_equal(count_records("held"), 15);
+}
+
+static void a_second_deletion_while_down_is_held_and_erased(UNUSED void **state)
+{
+    start(THREE_BROKERS);
+    struct uuid id = hold_topic("held");
+    alter_hold(id, false);
+    brokers_stop(t, 3);
+    brokers_run(t, 5000);
+    brokers_delete_topic(t, "held");
+    restart(3);
+    assert_non_null(find_dir(3, "/held-0.held"));
+    alter_hold(id, true);
+    brokers_run(t, 35000);
+    assert_null(find_dir(3, "/held-0"));
+}
+
 static void purge_while_down(int32_t id, struct uuid topic_id)
 {
     brokers_stop(t, id);
@@ -503,6 +533,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(old_metadata_erases_no_held_replica, stop),
+        cmocka_unit_test_teardown(old_metadata_erases_no_undeleted_replica, stop),
+        cmocka_unit_test_teardown(a_second_deletion_while_down_is_held_and_erased, stop),
         cmocka_unit_test_teardown(a_broker_that_missed_the_purge_erases_its_replica, stop),
         cmocka_unit_test_teardown(a_replica_that_0_10_held_is_erased_in_the_end, stop),
         cmocka_unit_test_teardown(replicas_return_with_the_real_metadata, stop),

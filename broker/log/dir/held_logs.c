@@ -48,6 +48,9 @@ struct held_task {
     struct dir_entry *entry; /* Only for the event loop. */
     char *from;              /* NULL if the partition has no directory. */
     char *to;
+    char *stray_path; /* replaces `to` if the log was undeleted at or after metadata_offset */
+    int64_t metadata_offset;
+    bool is_stray;
     bool is_erased;
     bool lacked_space;
     bool may_start_empty; /* An operator may have deleted the directory to bring back. */
@@ -59,6 +62,7 @@ static void release_held_task(struct task *task)
 {
     mem_free(CONTAINER_OF(task, struct held_task, task)->from);
     mem_free(CONTAINER_OF(task, struct held_task, task)->to);
+    mem_free(CONTAINER_OF(task, struct held_task, task)->stray_path);
 }
 
 static struct held_log *find_held(const struct log_dir *dir, struct held_key key)
@@ -188,9 +192,26 @@ bool held_logs_explain(const struct log_dir *dir, const char *topic, int32_t par
     return false;
 }
 
+static bool was_undeleted_since(const struct held_task *t, struct env_fs *fs)
+{
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(t->from, UNDELETED_FILE);
+    enum err e = env_fs_read_file(fs, path, 32, &content, NULL);
+    bytes_printf(&content, "%s", ""); /* Terminates the text. */
+    return e == ERR_NONE ? strtoll((const char *)content.data, NULL, 10) >= t->metadata_offset
+                         : e != ERR_NOT_FOUND;
+}
+
 static void hold_run(struct task *task, struct env_fs *fs)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    t->is_stray = t->stray_path != NULL && was_undeleted_since(t, fs);
+    if (t->is_stray) {
+        enum err e = env_fs_rename(fs, t->from, t->stray_path, &task->text);
+        t->is_erased = e != ERR_NONE;
+        task->error = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+        return;
+    }
     enum err e = t->from != NULL ? env_fs_rename(fs, t->from, t->to, &task->text)
                                  : env_fs_mkdir(fs, t->to, &task->text);
     t->is_erased = e != ERR_NONE;
@@ -205,6 +226,21 @@ static void hold_run(struct task *task, struct env_fs *fs)
         e == ERR_NONE && t->from != NULL ? env_fs_sync_dir(fs, task->path, &task->text) : e;
 }
 
+static void list_as_stray(struct log_dir *dir, const struct held_task *t, struct held_log *held)
+{
+    env_warn(
+        dir->env,
+        "%s was undeleted, but the metadata still has its deletion, and so is an old copy. The "
+        "directory was renamed to %s, and is not erased. Restore the current metadata, or "
+        "undelete the topic again",
+        t->from, t->stray_path);
+    if (held != NULL) {
+        forget_held(dir, held);
+    }
+    bool is_listed = held_logs_adopt(dir, t->stray_path);
+    ASSERT(is_listed);
+}
+
 static void hold_finished(struct task *task)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
@@ -217,7 +253,9 @@ static void hold_finished(struct task *task)
                  "space to rename it",
                  t->from);
     }
-    if (t->is_erased && held != NULL && !is_held_needed(task->dir, held)) {
+    if (t->is_stray && !t->is_erased) {
+        list_as_stray(task->dir, t, held);
+    } else if (t->is_erased && held != NULL && !is_held_needed(task->dir, held)) {
         forget_held(task->dir, held);
     }
     if (task->error != ERR_NONE && task->error != ERR_NO_SPACE && task->error != ERR_NOT_FOUND) {
@@ -261,19 +299,23 @@ char *held_logs_stray_path(const struct log_dir *dir, const struct dir_entry *en
     return path_for(dir, entry, &entry->topic_id, 0, NULL);
 }
 
-void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
-                   const struct uuid *topic_id, int64_t bytes, struct held_mark mark)
+/* `deleted_offset` is -1 if this process has seen the deletion. `bytes` is 0 if unknown. */
+static void hold(struct log_dir *dir, const char *topic, struct held_key key, int64_t bytes,
+                 int64_t deleted_offset, struct held_mark mark)
 {
     static const struct task_ops task_ops = {hold_run, hold_finished, release_held_task};
-    struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
+    struct dir_entry *entry = dir_find_or_add_entry(dir, topic, key.partition);
     if (dir->failed) {
         return;
     }
     struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
-    task->key = (struct held_key){*topic_id, partition};
+    task->key = key;
     task->entry = entry;
     task->from = entry->on_disk ? path_join(dir->path, entry->name) : NULL;
-    task->to = path_for(dir, entry, topic_id, bytes, &mark);
+    task->to = path_for(dir, entry, &key.topic_id, bytes, &mark);
+    task->stray_path =
+        deleted_offset >= 0 && entry->on_disk ? held_logs_stray_path(dir, entry) : NULL;
+    task->metadata_offset = deleted_offset;
     if (find_held(dir, task->key) != NULL) {
         end_held(dir, find_held(dir, task->key));
     }
@@ -284,13 +326,19 @@ void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
     task_submit(&task->task, dir->bulk_queue);
 }
 
+void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
+                   const struct uuid *topic_id, int64_t deleted_offset, struct held_mark mark)
+{
+    hold(dir, topic, (struct held_key){*topic_id, partition}, 0, deleted_offset, mark);
+}
+
 void held_logs_add_closed(struct log *log, struct held_mark mark)
 {
     char topic[LOG_NAME_MAX];
     int32_t partition = 0;
     bool is_named = partition_name_parse(log->name, topic, sizeof topic, &partition);
     ASSERT(is_named && log->state == LOG_CLOSED);
-    held_logs_add(log->dir, topic, partition, &log->topic_id, log->bytes, mark);
+    hold(log->dir, topic, (struct held_key){log->topic_id, partition}, log->bytes, -1, mark);
     log_free(log);
 }
 
@@ -315,10 +363,21 @@ bool held_logs_has_stray(const struct log_dir *dir, const struct uuid *topic_id,
     return held != NULL && held->is_stray;
 }
 
+/* A full disk must not prevent the undelete, and a missing directory is the caller's concern. */
+static enum err note_undelete(struct held_task *t, struct env_fs *fs)
+{
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(t->from, UNDELETED_FILE);
+    bytes_printf(&content, "%" PRId64 "\n", t->metadata_offset);
+    enum err e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);
+    return e == ERR_NO_SPACE || e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
 static void bring_back_run(struct task *task, struct env_fs *fs)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
-    enum err e = env_fs_rename(fs, t->from, t->to, &task->text);
+    enum err e = t->metadata_offset >= 0 ? note_undelete(t, fs) : ERR_NONE;
+    e = e == ERR_NONE ? env_fs_rename(fs, t->from, t->to, &task->text) : e;
     t->is_erased = e == ERR_NOT_FOUND && t->may_start_empty;
     if (t->is_erased) {
         return;
@@ -380,6 +439,8 @@ bool held_logs_delay_open(struct log *log)
         task->entry = entry;
         task->from = mem_strdup(held->path);
         task->to = mem_strdup(log->path);
+        /* A log without records has an empty directory, which must stay empty. */
+        task->metadata_offset = entry->high_watermark > 0 ? held->fields[HELD_MARK_OFFSET] : -1;
         /* Only a replica that cannot be elected needs its topic id. */
         task->may_start_empty = held->is_stray && log->config->needs_topic_id;
         entry->renaming = true;

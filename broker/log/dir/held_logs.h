@@ -44,9 +44,11 @@ typedef enum held_verdict held_log_judge(void *ctx, const struct held_facts *fac
  * which `is_needed` returns true is never erased. A `count` of 0 ends the use of the arguments. */
 void held_logs_attach(struct log_dir *dir, struct log_dir **dirs, int count,
                       held_log_filter *is_needed, void *ctx);
-/* Holds a partition whose log is not open. Its name is free at once. `bytes` is 0 if unknown. */
+/* Holds a partition whose log has not been opened. Its name is free at once. `deleted_offset` is
+ * the position of the deletion in the metadata log. If the log has been undeleted since then, the
+ * metadata is an old copy, and the log becomes an unassigned stray instead. */
 void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
-                   const struct uuid *topic_id, int64_t bytes, struct held_mark mark);
+                   const struct uuid *topic_id, int64_t deleted_offset, struct held_mark mark);
 /* Frees a closed log, and holds its files. */
 void held_logs_add_closed(struct log *log, struct held_mark mark);
 /* Returns -1 unless the directory has the partition, held or under its ordinary name. Of several
@@ -61,6 +63,9 @@ void held_logs_prune(struct log_dir *dir, held_log_judge *judge);
 void held_logs_on_failed_write(struct log_dir *dir);
 
 /* The rest is private to the log module. */
+
+/* In a log that was undeleted, a metadata offset at which it was still held, in decimal. */
+#define UNDELETED_FILE ".barnabas-undeleted"
 
 /* Returns the path for an unassigned stray, which records its offsets. The caller frees it. */
 char *held_logs_stray_path(const struct log_dir *dir, const struct dir_entry *entry);
