@@ -193,6 +193,11 @@ static void check_lost_offset(const struct scenario *s, const struct log_plan *p
     if (range->action == ACTION_NONE && !is_compared) {
         fail_scenario(s, offset, "is lost without a report");
     }
+    /* A warning alone would let the log start offset pass it, and the followers would follow. */
+    if (s->policy != TIERED && s->loss == MISSING && s->segment == 0 &&
+        range->action != ACTION_PLACEHOLDER) {
+        fail_scenario(s, offset, "is not requested from the other replicas");
+    }
 }
 
 static void check_scenario(const struct scenario *s, const struct epochs *epochs)
@@ -262,10 +267,39 @@ static void no_combination_loses_a_record_without_a_report(void **state)
     epochs_free(&epochs);
 }
 
+/* The first segment is missing, the second is still empty, and no checkpoint was written. */
+static void one_source_shows_that_a_first_segment_had_records(void **state)
+{
+    (void)state;
+    int64_t first_base = START;
+    int64_t second_base = START + SPAN;
+    struct segment_facts empty = {
+        .summary = {.base_offset = second_base, .end_offset = second_base}, .continuation = -1};
+    for (int has_index = 0; has_index < 2; has_index++) {
+        struct log_facts facts = {.traits.keeps_damage = true,
+                                  .checkpoints = {.recovery_point = -1, .start_offset = START},
+                                  .files = {.segments = {&second_base, 1, 0}, .local_start = -1},
+                                  .segments = &empty,
+                                  .segment_count = 1};
+        assert_true(epochs_assign(&facts.epoch_file.epochs, 0, START));
+        if (has_index) {
+            facts.files.indexes = (struct offset_list){&first_base, 1, 0};
+        } else {
+            facts.checkpoints.commit = (struct commit_point){.marker = 1, .end_offset = START + 1};
+        }
+        struct log_plan plan = judge_log(&facts);
+        assert_true(plan.count > 0 && plan.ranges[0].first_offset == START);
+        assert_int_equal(plan.ranges[0].action, ACTION_PLACEHOLDER);
+        mem_free(plan.ranges);
+        epochs_free(&facts.epoch_file.epochs);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_combination_loses_a_record_without_a_report),
+        cmocka_unit_test(one_source_shows_that_a_first_segment_had_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
