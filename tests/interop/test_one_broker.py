@@ -149,7 +149,7 @@ def test_dump_log_prints_the_same(logs, option):
     files = find_files(logs, *DUMPED_FILES[option])
     theirs = kafka_dump(['--' + option], files, stderr=None)
     ours = subprocess.check_output([BARNABASD, 'dump-log', '--' + option, '--files', ','.join(files)])
-    ours = re.sub(rb',"knownDeletionOffset":\d+', b'', ours)  # Kafka cannot decode this private tagged field of transactions.
+    ours = re.sub(rb',"(knownDeletionOffset|nonce)":-?\d+', b'', ours)  # Kafka cannot decode these private tagged fields.
     for our_line, their_line in zip(ours.split(b'\n'), theirs.split(b'\n'), strict=True):
         assert our_line == their_line
 

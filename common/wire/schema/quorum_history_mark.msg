@@ -1,5 +1,5 @@
 # Private. The `history` field of the quorum's requests and responses; see broker/quorum/history_check.h.
-data quorum_history_mark versions 0-0 flexible 0-
+data quorum_history_mark versions 0-0 flexible 0- key 20018
   epoch int32 0-  # The epoch of the sender's last committed record, or 0 if it knows of none.
   offset int64 0-
   epoch_offset int64 0-  # The first offset of that epoch, or -1 if unknown.
