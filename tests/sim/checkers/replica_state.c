@@ -222,7 +222,9 @@ static void check_quorum(struct checker *checker, struct server *server)
 static void check_epoch_cache(const struct tracked_log *tracked, const struct server *server,
                               const struct log *log, int64_t from, int64_t below)
 {
-    for (int64_t offset = from; offset < below && (size_t)offset < tracked->count; offset++) {
+    /* As in Kafka, the epochs begin at the log start offset. */
+    for (int64_t offset = MAX(from, log_start(log));
+         offset < below && (size_t)offset < tracked->count; offset++) {
         int32_t epoch = tracked->batches[offset].leader_epoch;
         int32_t earlier = -1;
         int64_t end = -1;
