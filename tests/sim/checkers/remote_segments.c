@@ -556,17 +556,17 @@ static void check_bad_upload(struct simulation *run, struct known_segment *segme
     }
 }
 
-/* A broker cannot know that a replacement was silently damaged in turn. */
-static bool can_copy_again(struct simulation *run, const struct known_segment *segment,
-                           const struct replica *replica, int64_t offset)
+static struct loss_replica describe_replica(const struct known_segment *segment,
+                                            const struct replica *replica, bool is_leader)
 {
     const struct log *log = replica_log(replica);
-    return offset >= log_local_start(log) && offset < matching_end(segment, log) &&
-           log_damage_count(log) == 0 && !log_lacks_first_snapshot(log) &&
-           !log_configuration(log)->remote_copy_disabled &&
-           ((segment->damage == OBJECT_DAMAGED &&
-             first_exposed_offset(run, segment, replica, SKIPS_EVIDENT_DAMAGE) >= 0) ||
-            reports_offset(replica, offset));
+    bool can_upload = log_damage_count(log) == 0 && !log_lacks_first_snapshot(log) &&
+                      !log_configuration(log)->remote_copy_disabled;
+    struct loss_replica out = {.is_leader = is_leader,
+                               .upload_start = log_local_start(log),
+                               .upload_end = can_upload ? matching_end(segment, log) : 0};
+    out.report_count = tiered_partition_damage(replica_tiered(replica), &out.reports);
+    return out;
 }
 
 enum remote_loss remote_history_loss(struct simulation *run, const char *key)
@@ -587,21 +587,23 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key)
     if (offset < 0) {
         return LOSS_NONE;
     }
-    bool is_reported = reports_offset(leader, offset);
+    struct loss_replica replicas[SERVERS_MAX];
+    struct loss_facts facts = {.is_silent = segment->damage == OBJECT_SILENTLY_DAMAGED,
+                               .first_offset = offset,
+                               .evident_offset =
+                                   first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE),
+                               .replicas = replicas};
     for (int i = 0; i < run->broker_count; i++) {
         const struct replica *replica = replica_of(segment, &run->servers[i]);
-        if (replica != NULL && can_copy_again(run, segment, replica, offset)) {
-            return LOSS_REPAIRABLE;
+        if (replica != NULL) {
+            replicas[facts.replica_count++] = describe_replica(segment, replica, replica == leader);
         }
-        /* Only the replica that reads a flipped bit is sure to know of it. */
-        is_reported |= replica != NULL && segment->damage == OBJECT_SILENTLY_DAMAGED &&
-                       reports_offset(replica, offset);
     }
-    if (is_reported) {
-        return is_up_to_date(run) ? LOSS_REPORTED : LOSS_UNREPORTED;
+    enum remote_loss loss = remote_loss_judge(&facts);
+    if (loss == LOSS_UNREPORTED && exempt(EXEMPT_SILENT_OBJECT_DAMAGE, facts.evident_offset < 0)) {
+        return LOSS_NONE;
     }
-    bool is_silent = first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE) < 0;
-    return exempt(EXEMPT_SILENT_OBJECT_DAMAGE, is_silent) ? LOSS_NONE : LOSS_UNREPORTED;
+    return loss == LOSS_REPORTED && !is_up_to_date(run) ? LOSS_UNREPORTED : loss;
 }
 
 void remote_history_check(struct simulation *run)

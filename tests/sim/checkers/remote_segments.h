@@ -9,6 +9,7 @@
 #pragma once
 
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/remote_loss.h"
 #include "tests/sim/env/sim_object_store.h"
 #include "tests/sim/simulation.h"
 
@@ -37,13 +38,6 @@ enum object_state {
  * checked the segment yet. Returns false if the segment is already damaged. */
 bool remote_history_set_state(struct simulation *run, const char *key, enum object_state state,
                               const struct server *uploader);
-
-enum remote_loss {
-    LOSS_NONE,       /* The records have another remote copy, or are no longer needed. */
-    LOSS_REPAIRABLE, /* A running replica has them. */
-    LOSS_UNREPORTED,
-    LOSS_REPORTED
-};
 
 enum remote_loss remote_history_loss(struct simulation *run, const char *key);
 /* Returns the first offset that the replica has neither locally nor in remote storage, or -1. */
