@@ -23,6 +23,8 @@ program(sim
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string)
 
+unit_test(test_remote_loss SOURCES test_remote_loss.c checkers/remote_loss.c USES base)
+
 # run_seeds.sh runs many more seeds from the release build.
 add_test(NAME sim_short COMMAND sim --seed 1 --count 4)
 add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 25)
