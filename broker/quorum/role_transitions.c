@@ -466,17 +466,29 @@ void quorum_enable_voting(struct quorum *quorum, const char *why)
 /* A candidate persists its epoch before it requests votes. Once every other voter has reported its
  * epoch, this node's forgotten vote therefore cannot be for a later epoch than the current one. The
  * node gives up its vote in that epoch by recording it for itself. Unlike a wiped node, it still
- * has its log, and needs no leader to catch up with. */
+ * has its log, and needs no leader to catch up with.
+ *
+ * The candidate may have lost its state too, which its response does not show. No voter then knows
+ * the epoch, but an observer may have its records. A voter therefore also skips far more epochs
+ * than can plausibly pass without a record in its log, at the cost of one election. An observer
+ * does not, because a leader that runs Apache Kafka would never adopt its epoch. */
 void quorum_recover_lost_vote(struct quorum *quorum)
 {
+    enum { SKIPPED_EPOCHS = 1000 };
     if (quorum->voting_enabled || !quorum->state_file.unreadable || quorum->repair.has_gap ||
         !quorum_all_epochs_known(quorum)) {
         return;
     }
+    bool skips_epochs =
+        quorum_self_is_voter(quorum) && quorum->election.epoch < INT32_MAX - SKIPPED_EPOCHS;
+    if (skips_epochs) {
+        quorum->election.epoch += SKIPPED_EPOCHS;
+        quorum->election.leader_id = -1;
+    }
     quorum->election.voted_id = quorum->config.node_id;
     quorum->election.voted_directory_id = quorum->config.directory_id;
     quorum_enable_voting(quorum, "every other voter has reported its epoch");
-    if (quorum->role == QUORUM_UNATTACHED) {
+    if (skips_epochs || quorum->role == QUORUM_UNATTACHED) {
         quorum_become_unattached(quorum, quorum->election.epoch);
     }
 }

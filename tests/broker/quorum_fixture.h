@@ -17,7 +17,7 @@
     "metadata.log.max.record.bytes.between.snapshots=800\nmetadata.max.retention.bytes="           \
     "1\ninternal.metadata.log.segment.bytes=600\n"
 
-enum { CLUSTER_CHANGES_MAX = 4096, CLUSTER_EPOCHS_MAX = 1024 };
+enum { CLUSTER_CHANGES_MAX = 4096, CLUSTER_EPOCHS_MAX = 8192 };
 
 /* The fields from `quorum` on show the node as of the last event. */
 struct member {

@@ -473,6 +473,76 @@ static void voter_with_an_unreadable_state_waits_for_all_epochs(void **state)
     }
 }
 
+static struct member *elected_member(struct cluster *c)
+{
+    FOR_EACH_MUTABLE(member, c->members, c->count) {
+        if (member->up && member->quorum != NULL && member->quorum->role == QUORUM_LEADER) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+static bool has_elected_member(struct cluster *c)
+{
+    return elected_member(c) != NULL;
+}
+
+static struct member *await_election(void)
+{
+    assert_true(cluster_run(&cluster, has_elected_member, 30000));
+    struct member *member = elected_member(&cluster);
+    ASSERT(member != NULL);
+    return member;
+}
+
+/* The only two voters that know an epoch lose their state before either has stored its records. */
+static void epoch_that_all_voters_have_forgotten_is_not_reused(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 4; seed++) {
+        start(960 + seed, 3, 0, false, false);
+        commit_batches(2);
+        struct member *absent = cluster_leader(&cluster);
+        member_crash(absent, SIM_KILL);
+        struct member *elected = await_election();
+        struct member *voter = cluster_other_voter(&cluster, absent, elected);
+        int32_t forgotten_epoch = elected->quorum->election.epoch;
+        member_crash(elected, SIM_POWER);
+        member_crash(voter, SIM_POWER);
+        sim_disk_put(voter->node, STATE_FILE, "\0\0\0\0", 4);
+        if (seed % 2 == 0) {
+            member_wipe(elected);
+        } else {
+            sim_disk_put(elected->node, STATE_FILE, "\0\0\0\0", 4);
+        }
+        cluster_start(&cluster);
+        assert_true(await_election()->quorum->election.epoch > forgotten_epoch);
+        expect_repaired_and_destroy();
+    }
+}
+
+/* Only a voter skips epochs, and the other voters follow it. */
+static void node_with_an_unreadable_state_rejoins_a_running_quorum(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        bool is_observer = i >= 2;
+        start(970 + (uint64_t)i, 3, 1, i % 2 == 1, false);
+        member_start(&cluster.members[3]);
+        commit_batches(2);
+        int32_t epoch = cluster_leader(&cluster)->active_epoch;
+        struct member *member = is_observer ? &cluster.members[3] : follower();
+        member_crash(member, SIM_KILL);
+        sim_disk_put(member->node, STATE_FILE, "\0\0\0\0", 4);
+        member_start(member);
+        cluster_run(&cluster, NULL, 10000);
+        assert_true(member->quorum->voting_enabled);
+        assert_int_equal(member->quorum->election.epoch == epoch, is_observer);
+        expect_repaired_and_destroy();
+    }
+}
+
 /* A restart during a repair leaves the same state. */
 static void segment_with_damage_below_the_log_start_is_deleted(void **state)
 {
@@ -538,6 +608,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(no_flipped_bit_changes_the_stored_vote),
         cmocka_unit_test(voter_with_an_unreadable_state_learns_epochs_over_slow_links),
         cmocka_unit_test(voter_with_an_unreadable_state_waits_for_all_epochs),
+        cmocka_unit_test(epoch_that_all_voters_have_forgotten_is_not_reused),
+        cmocka_unit_test(node_with_an_unreadable_state_rejoins_a_running_quorum),
         cmocka_unit_test(segment_with_damage_below_the_log_start_is_deleted),
         cmocka_unit_test(slow_repair_outlasts_news_of_a_dead_leader),
     };
