@@ -19,6 +19,15 @@ static void start(int count)
     t = three_brokers_new_with(1, count, (const char *const[]){"metadata.log.dir=/meta", NULL});
 }
 
+static void start_without_checkpoints(int count)
+{
+    t = three_brokers_new_with(
+        1, count,
+        (const char *const[]){
+            "metadata.log.dir=/meta", "replica.high.watermark.checkpoint.interval.ms=3600000",
+            "log.flush.offset.checkpoint.interval.ms=3600000", "log.journal.bytes=0", NULL});
+}
+
 static int stop(UNUSED void **state)
 {
     three_brokers_free(t);
@@ -84,15 +93,20 @@ static void save_metadata(void)
     restart(1);
 }
 
-static void boot_with_old_metadata(void)
+static void mount_old_metadata(void)
 {
-    brokers_stop(t, 1);
     sim_disk_rename(disk(1), "/meta", "/real");
     sim_disk_mkdir(disk(1), "/meta");
     sim_disk_mkdir(disk(1), METADATA_LOG);
     FOR_EACH(file, files, file_count) {
         sim_disk_put(disk(1), file->path, file->data, file->size);
     }
+}
+
+static void boot_with_old_metadata(void)
+{
+    brokers_stop(t, 1);
+    mount_old_metadata();
     restart(1);
 }
 
@@ -260,6 +274,57 @@ static void replicas_return_with_the_real_metadata(UNUSED void **state)
             assert_int_equal(count_records(*name), 10);
         }
     }
+}
+
+static void cut_segment(int32_t id, const char *dir_part)
+{
+    char *path = arena_printf(&arena, "%s/00000000000000000000.log", find_dir(id, dir_part));
+    assert_true(sim_disk_exists(disk(id), path));
+    sim_disk_put(disk(id), path, "", 0);
+}
+
+/* The checkpoints do not cover the records, so only the commit point shows that they are lost. It
+ * must also outlast a crash after the log's return. */
+static void a_stray_keeps_its_commit_point(UNUSED void **state)
+{
+    for (int crashes = 0; crashes < 2; crashes++) {
+        start_without_checkpoints(ONE_BROKER);
+        save_metadata();
+        fill_topic("a", 10);
+        brokers_kill(t, 1);
+        mount_old_metadata();
+        restart(1);
+        brokers_stop(t, 1);
+        mount_metadata(1);
+        if (crashes > 0) {
+            brokers_start(t, 1);
+            brokers_kill(t, 1);
+        }
+        cut_segment(1, crashes > 0 ? "/a-0/" : "/a-0.left");
+        restart(1);
+        const struct log *log = replica_log(brokers_replica(t, 1, "a"));
+        assert_int_equal(log_end(log), 10);
+        assert_int_equal(log_damage_count(log), 1);
+        if (crashes == 0) {
+            three_brokers_free(t);
+        }
+    }
+}
+
+static void a_held_replica_keeps_its_commit_point(UNUSED void **state)
+{
+    start_without_checkpoints(THREE_BROKERS);
+    struct uuid id = fill_topic("held", 10);
+    brokers_run(t, 500);
+    brokers_kill(t, 3);
+    brokers_run(t, 15000);
+    brokers_delete_topic(t, "held");
+    restart(3);
+    cut_segment(3, "/held-0.held");
+    alter_hold(id, false);
+    brokers_await_isr(t, 1, "held", 3);
+    const struct replica *replica = brokers_replica(t, 3, "held");
+    assert_true(log_dir_damage_stats(replica->dir).found > 0);
 }
 
 static void a_full_disk_erases_no_stray(UNUSED void **state)
@@ -538,6 +603,8 @@ int main(void)
         cmocka_unit_test_teardown(a_broker_that_missed_the_purge_erases_its_replica, stop),
         cmocka_unit_test_teardown(a_replica_that_0_10_held_is_erased_in_the_end, stop),
         cmocka_unit_test_teardown(replicas_return_with_the_real_metadata, stop),
+        cmocka_unit_test_teardown(a_stray_keeps_its_commit_point, stop),
+        cmocka_unit_test_teardown(a_held_replica_keeps_its_commit_point, stop),
         cmocka_unit_test_teardown(a_full_disk_erases_no_stray, stop),
         cmocka_unit_test_teardown(a_stray_catches_up_before_it_is_in_sync, stop),
         cmocka_unit_test_teardown(a_stray_returns_in_its_own_directory, stop),

@@ -79,6 +79,11 @@ struct commit_point dir_commits_recovered(const struct log_dir *dir, const struc
                : (struct commit_point){0};
 }
 
+struct commit_point dir_commits_to_save(const struct log_dir *dir, const struct dir_entry *entry)
+{
+    return entry->clean ? (struct commit_point){0} : dir_commits_recovered(dir, entry);
+}
+
 void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry)
 {
     struct dir_commits *commits = &dir->commits;

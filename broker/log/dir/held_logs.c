@@ -1,5 +1,6 @@
 /* A held log is a directory TOPIC-PARTITION.heldFIELDS-delete, which Apache Kafka and earlier
- * releases remove when they start. The fields replace its lines in the checkpoint files. A
+ * releases remove when they start. The fields replace its lines in the checkpoint files, and a
+ * log that has not been opened since a crash keeps its commit point in a file of its own. A
  * partition that was never written gets an empty directory, so a missing one always means loss.
  * An unassigned stray is TOPIC-PARTITION.leftFIELDS-stray.
  *
@@ -50,6 +51,7 @@ struct held_task {
     char *to;
     char *stray_path; /* replaces `to` if the log was undeleted at or after metadata_offset */
     int64_t metadata_offset;
+    struct commit_point point; /* The one to save in `from`. */
     bool is_stray;
     bool is_erased;
     bool lacked_space;
@@ -202,18 +204,24 @@ static bool was_undeleted_since(const struct held_task *t, struct env_fs *fs)
                          : e != ERR_NOT_FOUND;
 }
 
+static enum err rename_with_point(struct held_task *t, struct env_fs *fs, const char *to)
+{
+    RETURN_IF_ERROR(commit_point_save(&t->point, fs, t->from, &t->task.text));
+    return env_fs_rename(fs, t->from, to, &t->task.text);
+}
+
 static void hold_run(struct task *task, struct env_fs *fs)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
     t->is_stray = t->stray_path != NULL && was_undeleted_since(t, fs);
     if (t->is_stray) {
-        enum err e = env_fs_rename(fs, t->from, t->stray_path, &task->text);
+        enum err e = rename_with_point(t, fs, t->stray_path);
         t->is_erased = e != ERR_NONE;
         task->error = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
         return;
     }
-    enum err e = t->from != NULL ? env_fs_rename(fs, t->from, t->to, &task->text)
-                                 : env_fs_mkdir(fs, t->to, &task->text);
+    enum err e =
+        t->from != NULL ? rename_with_point(t, fs, t->to) : env_fs_mkdir(fs, t->to, &task->text);
     t->is_erased = e != ERR_NONE;
     /* The topic is deleted and its name must become free, so a full disk ends this hold first. */
     if (e == ERR_NO_SPACE && t->from != NULL) {
@@ -316,6 +324,7 @@ static void hold(struct log_dir *dir, const char *topic, struct held_key key, in
     task->stray_path =
         deleted_offset >= 0 && entry->on_disk ? held_logs_stray_path(dir, entry) : NULL;
     task->metadata_offset = deleted_offset;
+    task->point = dir_commits_to_save(dir, entry);
     if (find_held(dir, task->key) != NULL) {
         end_held(dir, find_held(dir, task->key));
     }

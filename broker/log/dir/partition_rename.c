@@ -25,9 +25,10 @@ struct rename_task {
     struct dir_entry *entry;
     char *from;
     char *to;
-    char *reason;             /* NULL for log_dir_set_aside */
-    struct set_aside_log old; /* The path is NULL except for log_dir_put_back. */
-    bool may_return;          /* set by log_dir_rename_unassigned */
+    char *reason;              /* NULL for log_dir_set_aside */
+    struct set_aside_log old;  /* The path is NULL except for log_dir_put_back. */
+    bool may_return;           /* set by log_dir_rename_unassigned */
+    struct commit_point point; /* Only if may_return. */
     log_done_fn *done;
     void *ctx;
 };
@@ -53,7 +54,8 @@ static void rename_run(struct task *task, struct env_fs *fs)
          * cannot be removed, the rename reports that. */
         (void)dir_remove_tree(fs, t->to, false, NULL);
     }
-    task->error = rename_durably(task, fs, t->from, t->to);
+    enum err e = commit_point_save(&t->point, fs, t->from, &task->text);
+    task->error = e == ERR_NONE ? rename_durably(task, fs, t->from, t->to) : e;
     if (task->error == ERR_NONE && t->old.path != NULL) {
         task->error = rename_durably(task, fs, t->old.path, t->from);
     }
@@ -141,6 +143,7 @@ static const char *start_rename(struct log_dir *dir, const char *topic, int32_t 
     task->may_return = may_return;
     if (may_return) {
         task->to = held_logs_stray_path(dir, entry);
+        task->point = dir_commits_to_save(dir, entry);
     } else if (old != NULL && old->path == NULL) {
         task->to = remnant_set_aside_path(dir, topic, partition, old);
     } else {

@@ -188,3 +188,29 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
     }
     return e;
 }
+
+enum err commit_point_save(const struct commit_point *point, struct env_fs *fs,
+                           const char *log_path, struct err_text *text)
+{
+    enum err e =
+        point->marker != 0 ? journal_check_marker(fs, log_path, point->marker, text) : ERR_STALE;
+    if (e == ERR_NONE) {
+        LOCAL_BYTES(content);
+        encode(point, bytes_extend(&content, CELL_BYTES));
+        e = file_replace_in(fs, log_path, SAVED_COMMIT_POINT_FILE, &content, text);
+    }
+    return e == ERR_STALE || e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+enum err commit_point_read_saved(struct env_fs *fs, const char *log_path, struct commit_point *out,
+                                 struct err_text *text)
+{
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(log_path, SAVED_COMMIT_POINT_FILE);
+    struct commit_point point = {0};
+    bool is_intact = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, NULL) == ERR_NONE &&
+                     content.size == CELL_BYTES && decode(content.data, &point);
+    enum err e = is_intact ? journal_check_marker(fs, log_path, point.marker, text) : ERR_STALE;
+    *out = e == ERR_NONE ? point : (struct commit_point){0};
+    return e == ERR_STALE ? ERR_NONE : e;
+}

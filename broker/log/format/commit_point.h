@@ -11,6 +11,8 @@
 #include "broker/log/format/format.h"
 
 #define COMMIT_POINTS_FILE ".barnabas-commits"
+/* In a partition directory. The suffix makes other brokers remove the file. */
+#define SAVED_COMMIT_POINT_FILE ".barnabas-commit.deleted"
 
 /* Group commits and journal checkpoints run concurrently, so a log has a cell for each. */
 enum commit_cell { CELL_OF_COMMIT, CELL_OF_JOURNAL, CELLS_PER_LOG };
@@ -64,3 +66,11 @@ void commit_points_read(struct commit_points *out, struct env_fs *fs, const char
 enum err commit_points_find(const struct commit_points *points, struct env_fs *fs,
                             const char *dir_path, const char *partition, struct commit_point *out,
                             struct err_text *text);
+
+/* Durably stores the point in the partition directory at `log_path`, which is about to be renamed
+ * and so to lose its cells. Does nothing if the point does not apply to that directory. */
+enum err commit_point_save(const struct commit_point *point, struct env_fs *fs,
+                           const char *log_path, struct err_text *text);
+/* Reads that point. *out is zeroed if the file is missing or damaged, or no longer applies. */
+enum err commit_point_read_saved(struct env_fs *fs, const char *log_path, struct commit_point *out,
+                                 struct err_text *text);

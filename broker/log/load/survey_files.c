@@ -52,6 +52,7 @@ struct file_listing {
     const char *marker_name;
     bool has_marker;
     bool has_local_start;
+    bool has_saved_point;
 };
 
 /* Names arrive in ascending order, and their offsets have a fixed width. */
@@ -80,9 +81,34 @@ static void on_name(void *ctx, const char *name, bool is_dir)
          * the commit point. */
         listing->has_marker = true;
     } else if (is_temporary(name)) {
+        listing->has_saved_point |= strcmp(name, SAVED_COMMIT_POINT_FILE) == 0;
         struct name_list *list = &files->leftovers;
         *MEM_PUSH(list->items, list->count, list->capacity) = mem_strdup(name);
     }
+}
+
+static void keep_file(struct name_list *leftovers, const char *name)
+{
+    for (size_t i = 0; i < leftovers->count; i++) {
+        if (strcmp(leftovers->items[i], name) == 0) {
+            mem_free(leftovers->items[i]);
+            leftovers->items[i] = leftovers->items[--leftovers->count];
+            return;
+        }
+    }
+}
+
+/* The file stays with its marker, because the log has no cell until its next commit. */
+static enum err use_saved_point(const struct survey *survey, struct log_facts *facts)
+{
+    struct commit_point *point = &facts->checkpoints.commit;
+    RETURN_IF_ERROR(commit_point_read_saved(survey->fs, survey->path, point, survey->text));
+    if (point->marker != 0) {
+        AUTO_FREE char *marker = journal_marker_path(survey->path, point->marker);
+        keep_file(&facts->files.leftovers, strrchr(marker, '/') + 1);
+        keep_file(&facts->files.leftovers, SAVED_COMMIT_POINT_FILE);
+    }
+    return ERR_NONE;
 }
 
 enum err survey_files(const struct survey *survey, struct log_facts *facts)
@@ -99,6 +125,9 @@ enum err survey_files(const struct survey *survey, struct log_facts *facts)
     points->start_offset = MAX(points->start_offset, saved.log_start_offset);
     if (!listing.has_marker) {
         points->commit = (struct commit_point){0};
+    }
+    if (e == ERR_NONE && !listing.has_marker && listing.has_saved_point && !points->is_clean) {
+        RETURN_IF_ERROR(use_saved_point(survey, facts));
     }
     /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
      * metadata log. It may have run and crashed since the marker was written. */
