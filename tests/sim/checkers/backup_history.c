@@ -454,7 +454,26 @@ static int64_t described_offset(const struct backup_cluster *cluster, struct wir
     return -1;
 }
 
-static void check_cluster_description(struct simulation *run)
+/* Returns true if the committed metadata makes the node the writer of the cluster's description. */
+static bool is_cluster_writer(const struct simulation *run, const struct sim_node *node)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
+    int32_t id = topic != NULL ? topic->partitions[0]->leader : -1;
+    return id > 0 && run->servers[id - 1].node == node;
+}
+
+void backup_history_on_listing(struct simulation *run, const struct sim_node *node,
+                               const char *folder)
+{
+    struct backup_history *history = &run->disaster->history;
+    if (strstr(folder, "/cluster/") != NULL && strstr(folder, history->cluster_id) != NULL &&
+        is_cluster_writer(run, node)) {
+        history->reader = node;
+    }
+}
+
+static void check_cluster_description(struct simulation *run, const struct sim_node *node)
 {
     struct backup_history *history = &run->disaster->history;
     struct arena arena = {0};
@@ -479,16 +498,25 @@ static void check_cluster_description(struct simulation *run)
             }
         }
     }
+    if (history->reader == node) {
+        history->reader = NULL;
+    }
+    if (exempt(EXEMPT_OVERTAKEN_DESCRIPTION,
+               history->reader != NULL && !is_cluster_writer(run, node))) {
+        arena_free(&arena); /* The successor must keep only the offsets that it could read. */
+        return;
+    }
     arena_free(&history->arena);
     history->arena = arena;
     history->cluster = newest;
 }
 
-void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted)
+void backup_history_on_object(struct simulation *run, const struct sim_node *node, const char *key,
+                              bool is_deleted)
 {
     struct backup_history *history = &run->disaster->history;
     if (strstr(key, "/cluster/") != NULL) {
-        check_cluster_description(run);
+        check_cluster_description(run, node);
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {
         char id[UUID_TEXT_BYTES];

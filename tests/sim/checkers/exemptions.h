@@ -173,6 +173,8 @@
       "Clusters with one prefix share the ownership marker and the keys that test the store.")     \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
+    X(OVERTAKEN_DESCRIPTION, EXCUSED,                                                              \
+      "A new writer cannot take over what its predecessor stores between its read and its write.") \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "An unclean election may discard records that were reported as backed up.")                  \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \

@@ -47,6 +47,8 @@ struct sim_bucket {
     struct sim_store_totals totals;
     void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key);
     void *changed_ctx;
+    sim_store_listed_fn *listed;
+    void *listed_ctx;
 };
 
 /* Returns the index of the first object whose key is not below `key`. */
@@ -148,6 +150,12 @@ void sim_store_watch(struct sim *sim,
 {
     sim->bucket->changed = changed;
     sim->bucket->changed_ctx = ctx;
+}
+
+void sim_store_watch_listings(struct sim *sim, sim_store_listed_fn *listed, void *ctx)
+{
+    sim->bucket->listed = listed;
+    sim->bucket->listed_ctx = ctx;
 }
 
 struct sim_store_totals sim_store_totals(const struct sim *sim)
@@ -411,6 +419,9 @@ static enum err list_folder(const struct object_call *call, const char *folder,
     const struct sim_bucket *bucket = sim_of(call)->bucket;
     bool takes_effect = false;
     enum err error = begin_call(call, SIM_STORE_LIST, folder, &takes_effect, text);
+    if (error == ERR_NONE && bucket->listed != NULL) {
+        bucket->listed(bucket->listed_ctx, task_of(call)->node, folder);
+    }
     size_t length = strlen(folder);
     size_t first = lower_bound(bucket, folder);
     size_t end = first;

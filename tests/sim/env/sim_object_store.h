@@ -44,6 +44,9 @@ void sim_store_watch(struct sim *sim,
                      void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op,
                                      const char *key),
                      void *ctx);
+typedef void sim_store_listed_fn(void *ctx, struct sim_node *node, const char *folder);
+/* Calls `listed`, under the same rules, whenever a node has listed a folder. */
+void sim_store_watch_listings(struct sim *sim, sim_store_listed_fn *listed, void *ctx);
 
 struct sim_store_totals {
     uint64_t calls[SIM_STORE_OPS];

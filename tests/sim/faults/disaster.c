@@ -96,8 +96,10 @@ const char *disaster_borrowed_key(const struct simulation *run, struct wire_byte
     return NULL;
 }
 
-void disaster_on_object(struct simulation *run, enum sim_store_op op, const char *key, bool is_late)
+void disaster_on_object(struct simulation *run, enum sim_store_op op, const char *key,
+                        const struct sim_node *node)
 {
+    bool is_late = node == NULL;
     const char *verb = op == SIM_STORE_PUT ? "written" : "deleted";
     size_t prefix_size = strlen(disaster_key_prefix(run));
     if (strncmp(key, disaster_key_prefix(run), prefix_size) != 0) {
@@ -118,7 +120,7 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
     }
     run->disaster->has_late_put |=
         is_late && op == SIM_STORE_PUT && strstr(key, BACKUP_FOLDER) != NULL;
-    backup_history_on_object(run, key, op == SIM_STORE_DELETE);
+    backup_history_on_object(run, node, key, op == SIM_STORE_DELETE);
 }
 
 void disaster_remove_source(struct simulation *run, const struct restore_plan *plan)

@@ -91,7 +91,7 @@ struct disaster *disaster_strike(struct simulation *run);
 void disaster_free(struct disaster *disaster); /* Accepts NULL. */
 /* Call this when a broker has stored or deleted an object. */
 void disaster_on_object(struct simulation *run, enum sim_store_op op, const char *key,
-                        bool is_late);
+                        const struct sim_node *node);
 /* Lets another cluster claim the prefix of a recovered cluster, until the operator claims it back.
  */
 void disaster_run_rival(struct simulation *run, bool (*check_invariants)(void *run));

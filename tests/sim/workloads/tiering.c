@@ -27,7 +27,7 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
 {
     struct simulation *run = ctx;
     if (run->disaster != NULL) {
-        disaster_on_object(run, op, key, node == NULL);
+        disaster_on_object(run, op, key, node);
     }
     if (node == NULL) {
         run->stats->tiering.late_requests++;
@@ -43,6 +43,14 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
         object_damage_on_upload(run, server, key);
     }
     faults_store_on_change(run, server);
+}
+
+static void on_store_listing(void *ctx, struct sim_node *node, const char *folder)
+{
+    struct simulation *run = ctx;
+    if (run->disaster != NULL) {
+        backup_history_on_listing(run, node, folder);
+    }
 }
 
 struct tiering *tiering_new(struct simulation *run)
@@ -61,6 +69,7 @@ struct tiering *tiering_new(struct simulation *run)
     }
     tiering->damage.reads_back = random_chance(run, 40);
     sim_store_watch(run->sim, on_store_change, run);
+    sim_store_watch_listings(run->sim, on_store_listing, run);
     return tiering;
 }
 
