@@ -15,12 +15,15 @@ program(sim
     checkers/exemptions.c checkers/hung_disk.c checkers/elections.c workloads/offline_partitions.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
-    checkers/lost_records.c checkers/remote_segments.c checkers/tiered_retention.c faults/object_damage.c faults/object_store.c
+    checkers/lost_records.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
+    faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string)
+
+unit_test(test_remote_loss SOURCES test_remote_loss.c checkers/remote_loss.c USES base)
 
 # run_seeds.sh runs many more seeds from the release build.
 add_test(NAME sim_short COMMAND sim --seed 1 --count 4)
