@@ -76,11 +76,14 @@ static bool is_valid_restore(const void *value)
 
 /* The resources are part of the metadata log's format. Kafka requires that they fit an int32. */
 const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
-    [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact, .is_valid = is_valid_fact},
+    [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact,
+                        .is_valid = is_valid_fact},
     [STORED_MOVES] = {"moves", "-1001", 4096, STORED_BY_PARTITION, &wire_stored_move,
                       .is_valid = is_valid_move},
-    [STORED_DRAINS] = {"drains", "-1002", 4096, STORED_BY_BROKER, &wire_stored_goal, .is_valid = is_valid_goal},
-    [STORED_INTENTS] = {"intents", "-1003", 4096, STORED_BY_GOAL, &wire_stored_goal, .is_valid = is_valid_goal},
+    [STORED_DRAINS] = {"drains", "-1002", 4096, STORED_BY_BROKER, &wire_stored_goal,
+                       .is_valid = is_valid_goal},
+    [STORED_INTENTS] = {"intents", "-1003", 4096, STORED_BY_GOAL, &wire_stored_goal,
+                        .is_valid = is_valid_goal},
     [STORED_MAINTENANCE] = {"maintenance", "-1004", 4096, STORED_BY_BROKER, &wire_stored_number,
                             .is_valid = is_valid_amount},
     [STORED_CANCELLED_MOVES] = {"cancelled-moves", "-1006", 16384, STORED_BY_PARTITION,
@@ -93,7 +96,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                 .schema = &wire_stored_text},
     [STORED_HELD_TOPICS] = {"held-topics", "-1020", 8192, STORED_BY_TOPIC, &wire_held_topic,
                             .is_valid = is_valid_held},
-    [STORED_HELD_PARTS] = {"held-parts", "-1021", 32768, STORED_BY_PART, .schema = &wire_stored_part},
+    [STORED_HELD_PARTS] = {"held-parts", "-1021", 32768, STORED_BY_PART,
+                           .schema = &wire_stored_part},
     [STORED_UNDELETED] = {"undeleted-topics", "-1022", 65536, STORED_BY_TOPIC, &wire_stored_number,
                           .is_valid = is_valid_count},
     [STORED_UNCLEAN_RESTARTS] = {"unclean-restarts", "-1023", 4096, STORED_BY_BROKER,
