@@ -44,19 +44,33 @@ static bool is_leader_change(const struct batch *batch, const uint8_t *data)
     return found;
 }
 
+static void note_unlisted(struct batch_identity *unlisted, const struct batch *batch)
+{
+    int32_t epoch = batch->partition_leader_epoch;
+    if (epoch > unlisted->epoch ||
+        (epoch == unlisted->epoch && batch->base_offset < unlisted->offset)) {
+        *unlisted = (struct batch_identity){epoch, batch->base_offset, batch->crc};
+    }
+}
+
 void epoch_table_add_batch(struct epoch_table *table, const struct batch *batch,
                            const uint8_t *data, int32_t previous_epoch)
 {
     struct epoch_start *known = find(table, batch->partition_leader_epoch);
-    if ((batch->attributes & BATCH_CONTROL) == 0) {
-        if (known != NULL) {
-            known->has_records = true;
+    bool is_control = (batch->attributes & BATCH_CONTROL) != 0;
+    if (known != NULL) {
+        known->has_records |= !is_control;
+        if (batch->base_offset == known->second_offset) {
+            known->second_crc = batch->crc;
         }
-    } else if (is_leader_change(batch, data)) {
+    } else if (is_control && is_leader_change(batch, data)) {
         insert(table, (struct epoch_start){.epoch = batch->partition_leader_epoch,
                                            .previous_epoch = previous_epoch,
                                            .offset = batch->base_offset,
-                                           .crc = batch->crc});
+                                           .crc = batch->crc,
+                                           .second_offset = batch_next_offset(batch)});
+    } else {
+        note_unlisted(&table->unlisted, batch);
     }
 }
 
@@ -72,7 +86,9 @@ void epoch_table_read_header(struct epoch_table *table, struct wire_bytes value)
         insert(table, (struct epoch_start){.epoch = item->epoch,
                                            .previous_epoch = item->previous_epoch,
                                            .offset = item->offset,
-                                           .crc = item->crc});
+                                           .crc = item->crc,
+                                           .second_offset = item->second_offset,
+                                           .second_crc = item->second_crc});
     }
 }
 
@@ -89,7 +105,9 @@ void epoch_table_put_header(const struct epoch_table *table, int64_t timestamp_m
             (struct snapshot_header_record_epoch_start){.epoch = start->epoch,
                                                         .previous_epoch = start->previous_epoch,
                                                         .offset = start->offset,
-                                                        .crc = start->crc};
+                                                        .crc = start->crc,
+                                                        .second_offset = start->second_offset,
+                                                        .second_crc = start->second_crc};
     }
     enum err error = wire_encode(&wire_snapshot_header_record, 0, &header, value);
     ASSERT(error == ERR_NONE);
@@ -112,6 +130,9 @@ struct epoch_table epoch_table_copy(const struct epoch_table *table, int64_t end
 void epoch_table_truncate(struct epoch_table *table, int64_t end_offset)
 {
     table->count = count_below(table, end_offset);
+    if (table->unlisted.offset >= end_offset) {
+        table->unlisted = (struct batch_identity){0};
+    }
 }
 
 int64_t epoch_table_checksum(const struct epoch_table *table, int32_t epoch)
@@ -131,13 +152,17 @@ struct history_mark epoch_table_mark(const struct epoch_table *table, int64_t co
     struct history_mark mark = {.epoch_offset = -1};
     if (count > 0) {
         const struct epoch_start *last = &table->items[count - 1];
-        mark = (struct history_mark){last->epoch, last->offset, last->offset, last->crc};
+        mark = (struct history_mark){.epoch = last->epoch,
+                                     .offset = last->offset,
+                                     .epoch_offset = last->offset,
+                                     .epoch_crc = last->crc};
     }
     if (committed_end > mark.offset && epoch > 0 && epoch >= mark.epoch) {
         mark.epoch_offset = epoch == mark.epoch ? mark.epoch_offset : -1;
         mark.epoch = epoch;
         mark.offset = committed_end - 1;
     }
+    mark.unlisted = table->unlisted;
     return mark;
 }
 
@@ -152,6 +177,11 @@ static bool is_out_of_order(struct history_mark theirs, int64_t offset, int32_t 
 bool epoch_table_contradicts(const struct epoch_table *table, struct history_mark own,
                              struct history_mark theirs)
 {
+    const struct epoch_start *listed = find(table, theirs.unlisted.epoch);
+    if (listed != NULL && listed->second_offset == theirs.unlisted.offset &&
+        listed->second_crc != 0 && listed->second_crc != theirs.unlisted.crc) {
+        return true;
+    }
     if (theirs.epoch <= 0) {
         return false;
     }

@@ -5,6 +5,8 @@
  * batch holds the time of the election and, from a Barnabas leader, a random number. Its CRC thus
  * tells two uses of one epoch apart, also in a log that Kafka has written.
  *
+ * The second batch stands in for a first one that is damaged.
+ *
  * A table may lack any epoch, because of damage, its size limit, or a snapshot by Kafka or 0.10.0.
  * Only the entries that it has are evidence. Nothing here does I/O. Kafka has no equivalent. */
 #pragma once
@@ -22,6 +24,15 @@ struct epoch_start {
     /* The log has a metadata record of this epoch. A leader appends none before its first batch is
      * committed, so this shows a commit that no checkpoint has recorded yet. */
     bool has_records;
+    int64_t second_offset; /* where the first batch ends */
+    uint32_t second_crc;   /* of the epoch's batch at that offset, or 0 if unknown */
+};
+
+/* One history has only one batch with a given epoch and offset. */
+struct batch_identity {
+    int32_t epoch; /* 0 for none */
+    int64_t offset;
+    uint32_t crc;
 };
 
 /* A zeroed table is empty. The owner frees `items`. */
@@ -29,6 +40,8 @@ struct epoch_table {
     struct epoch_start *items; /* ascending */
     size_t count;
     size_t capacity;
+    /* The earliest batch of the latest epoch that had no entry when its batches were noted. */
+    struct batch_identity unlisted;
 };
 
 /* A committed record. */
@@ -37,6 +50,7 @@ struct history_mark {
     int64_t offset;
     int64_t epoch_offset; /* the first offset of its epoch, or -1 if unknown */
     uint32_t epoch_crc;
+    struct batch_identity unlisted; /* as in the table */
 };
 
 /* Notes a validated batch of the log. Batches may be repeated, and may come in any order. */

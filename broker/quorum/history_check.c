@@ -44,6 +44,9 @@ static struct wire_bytes encode_mark(struct quorum *quorum, struct history_mark 
                                         .offset = mark.offset,
                                         .epoch_offset = mark.epoch_offset,
                                         .epoch_crc = mark.epoch_crc,
+                                        .unlisted_epoch = mark.unlisted.epoch,
+                                        .unlisted_offset = mark.unlisted.offset,
+                                        .unlisted_crc = mark.unlisted.crc,
                                         .is_refusal = is_refusal};
     struct wire_out *out = &quorum->history_check.encoded;
     out->bytes.size = 0;
@@ -66,7 +69,12 @@ static struct quorum_history_mark decode_mark(struct wire_bytes field)
 static bool is_contradicted(const struct quorum *quorum, struct history_mark own,
                             const struct quorum_history_mark *mark)
 {
-    struct history_mark theirs = {mark->epoch, mark->offset, mark->epoch_offset, mark->epoch_crc};
+    struct history_mark theirs = {
+        mark->epoch,
+        mark->offset,
+        mark->epoch_offset,
+        mark->epoch_crc,
+        {mark->unlisted_epoch, mark->unlisted_offset, mark->unlisted_crc}};
     return epoch_table_contradicts(&quorum->history.epochs, own, theirs);
 }
 

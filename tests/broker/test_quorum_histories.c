@@ -125,6 +125,38 @@ static void a_broker_refuses_another_history_and_rejoins_its_own(void **state)
     }
 }
 
+/* The broker must not take the batch that identifies its history from the other controller. */
+static void a_damaged_first_batch_is_not_copied_from_another_history(void **state)
+{
+    (void)state;
+    for (int is_trimmed = 0; is_trimmed < 2; is_trimmed++) {
+        struct disk_copy real;
+        cluster_init(&cluster, 85, 1, 1);
+        cluster.has_two_histories = true;
+        struct member *voter = &cluster.members[0];
+        struct member *broker = &cluster.members[1];
+        cluster_start(&cluster);
+        cluster_expect_progress(&cluster, 10000);
+        cluster_run(&cluster, NULL, 100);
+        member_crash(voter, SIM_POWER);
+        member_crash(broker, SIM_POWER);
+        save_disk(voter, &real);
+        assert_true(sim_disk_flip(broker->node, LOG_DIR "/00000000000000000000.log", 84, 0x11));
+
+        cluster.settings = is_trimmed ? TRIMMED : NULL;
+        replace_disk(voter, NULL);
+        append_changes(60);
+        member_start(broker);
+        cluster_run(&cluster, NULL, 5000);
+        assert_true(quorum_refuses_peers(broker->quorum));
+
+        replace_disk(voter, &real);
+        cluster.committed_end = 0;
+        cluster_expect_progress(&cluster, 20000);
+        cluster_destroy(&cluster);
+    }
+}
+
 /* All voters boot without their disks, and an operator mounts the disks one node at a time. */
 static void voters_return_to_their_disks_one_by_one(void **state)
 {
@@ -181,6 +213,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broker_refuses_another_history_and_rejoins_its_own),
+        cmocka_unit_test(a_damaged_first_batch_is_not_copied_from_another_history),
         cmocka_unit_test(voters_return_to_their_disks_one_by_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

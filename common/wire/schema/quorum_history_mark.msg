@@ -4,4 +4,7 @@ data quorum_history_mark versions 0-0 flexible 0- key 20018
   offset int64 0-
   epoch_offset int64 0-  # The first offset of that epoch, or -1 if unknown.
   epoch_crc uint32 0-
+  unlisted_epoch int32 0-  # A batch of an epoch whose first batch the sender lacks, or 0.
+  unlisted_offset int64 0-
+  unlisted_crc uint32 0-
   is_refusal bool 0-  # The request came from another history.

@@ -6,3 +6,5 @@ data snapshot_header_record versions 0-0 flexible 0-
     previous_epoch int32 0-
     offset int64 0-
     crc uint32 0-
+    second_offset int64 0-
+    second_crc uint32 0-

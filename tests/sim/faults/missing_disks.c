@@ -191,12 +191,20 @@ static void restart_empty_controller(void *ctx)
     }
 }
 
-/* A node that has no metadata yet would rightly join the new quorum. */
+/* A node that has no metadata yet would rightly join the new quorum. A controller is ready as soon
+ * as it knows a leader. */
+static bool has_stored_metadata(const struct server *server)
+{
+    return server->ready && image_feature_level(server->broker->image, "metadata.version") > 0 &&
+           log_durable_end(quorum_log(server->broker->quorum)) >
+               image_offset(server->broker->image);
+}
+
 static void format_all_controllers(struct simulation *run)
 {
     char cluster_id[sizeof run->servers[0].broker->cluster_id];
     if (run->dynamic || run->server_count == 1 ||
-        !ARRAY_ALL(server, run->servers, run->server_count, server->ready)) {
+        !ARRAY_ALL(server, run->servers, run->server_count, has_stored_metadata(server))) {
         return;
     }
     memcpy(cluster_id, run->servers[0].broker->cluster_id, sizeof cluster_id);

@@ -27,8 +27,8 @@ static void build(struct history *log, unsigned number)
         log->epochs[i] = previous + (choice == 0 ? 0 : choice == 3 ? 2 : 1);
         log->ids[i] = (i > 0 ? log->ids[i - 1] : 1) * CHOICES + choice;
         if (choice != 0) {
-            log->starts[log->table.count++] =
-                (struct epoch_start){log->epochs[i], previous, i, log->ids[i], false};
+            log->starts[log->table.count++] = (struct epoch_start){
+                log->epochs[i], previous, i, log->ids[i], .has_records = false};
         }
     }
 }
@@ -90,7 +90,7 @@ static void a_snapshot_header_keeps_the_newest_entries(void **state)
     LOCAL_WIRE_OUT(value);
     for (int32_t i = 1; i <= EPOCH_TABLE_MAX + 5; i++) {
         *MEM_PUSH(table.items, table.count, table.capacity) =
-            (struct epoch_start){i, i - 1, 10 * i, (uint32_t)-i, false};
+            (struct epoch_start){i, i - 1, 10 * i, (uint32_t)-i, false, 10 * i + 1, (uint32_t)i};
     }
     epoch_table_put_header(&table, 0, &value);
     epoch_table_read_header(&read,
