@@ -140,13 +140,24 @@ static bool refuse_unexpected_truncation(struct replica *replica, int64_t offset
     return true;
 }
 
+/* Truncating the damage would end its report, and an emptied source would not replace it. A hidden
+ * epoch looks the same, so a source that is still ahead in a second comparison is believed. */
+static bool refuse_truncation_of_damage(struct replica *replica, int64_t offset)
+{
+    if (replica->recovery == NULL || replica->recovery->has_doubted_source) {
+        return false;
+    }
+    replica->recovery->has_doubted_source = refuse_unexpected_truncation(replica, offset);
+    return replica->recovery->has_doubted_source;
+}
+
 /* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. */
 static bool refuse_truncation(struct replica *replica, int64_t offset)
 {
     struct following *following = replica->following;
     offset = offset > log_start(replica->log) ? offset : log_start(replica->log);
     if (has_only_unrepairable_damage_from(replica->log, offset)) {
-        return false;
+        return refuse_truncation_of_damage(replica, offset);
     }
     if (offset >= replica->high_watermark || loss_is_accepted(replica)) {
         return refuse_unexpected_truncation(replica, offset);

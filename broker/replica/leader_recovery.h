@@ -33,10 +33,11 @@ struct leader_recovery {
     struct recovery_peer *source; /* The replica that the leader copies from, or NULL. */
     /* The source has reported or sent the records below this offset, so they are not truncated. */
     int64_t divergence;
-    bool is_source_changed; /* The source has asked for such a truncation all the same. */
-    int64_t damage_end;     /* The source has reported damage up to this offset, or 0. */
-    int64_t copied_end;     /* The local log end offset at the last check of the copy. */
-    int64_t copied_ms;      /* When `copied_end` last changed. */
+    bool has_doubted_source; /* The leader has once refused to truncate its damage (follower.c). */
+    bool is_source_changed;  /* The source has asked for such a truncation all the same. */
+    int64_t damage_end;      /* The source has reported damage up to this offset, or 0. */
+    int64_t copied_end;      /* The local log end offset at the last check of the copy. */
+    int64_t copied_ms;       /* When `copied_end` last changed. */
 };
 
 /* Starts or continues the recovery of a replica that the metadata names as leader. Returns false if

@@ -5,6 +5,7 @@
 #include "broker/log/repair/damage_list.h"
 #include "broker/replica/log_position.h"
 #include "broker/replica/statistics.h"
+#include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_for_leader_epoch.h"
@@ -466,6 +467,36 @@ static void test_keeps_its_records_if_the_source_loses_them(void **state)
     }
 }
 
+/* The source has lost its disk since the comparison, or else the damage hides a leader epoch. */
+static void test_truncates_damage_only_after_a_second_comparison(void **state)
+{
+    (void)state;
+    for (int is_ahead = 0; is_ahead < 2; is_ahead++) {
+        struct scene s;
+        struct log_position ahead = {0, 9, 0, 0, 9};
+        begin_elected(&s, 0, 0);
+        answer(&s, 2, KAFKA_NONE, same);
+        answer(&s, 3, KAFKA_NONE, ahead);
+        struct log *log = replica_log(s.replica);
+        AUTO_FREE char *path = segment_path(log->path, 0, ".log");
+        assert_true(sim_disk_flip_bit(s.f->node, path, log_bytes(log) - 2, 3, true));
+        struct rpc *rpc = s.replica->manager->config.rpc;
+        s.replica->manager->config.rpc = NULL; /* The repair finds no other replica. */
+        log_check_segment(log, 0);
+        fixture_run(s.f, 100);
+        s.replica->manager->config.rpc = rpc;
+        assert_int_equal(log_damage_at(log, 0)->state, LOG_DAMAGE_NO_COPY);
+        send_divergence(&s, 3, LOCAL_END - 1);
+        assert_int_equal(log_assigned_end(log), LOCAL_END);
+        answer(&s, 3, KAFKA_NONE, is_ahead ? ahead : (struct log_position){-1, 0, 0, -1, 0});
+        if (is_ahead) {
+            send_divergence(&s, 3, LOCAL_END - 1);
+        }
+        assert_int_equal(log_assigned_end(log), LOCAL_END - is_ahead);
+        fixture_free(s.f);
+    }
+}
+
 /* Otherwise a follower that has missed the compaction would keep the records that it deleted. */
 static void test_repair_adopts_the_removed_offset_of_its_source(void **state)
 {
@@ -513,6 +544,7 @@ int main(void)
         cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
         cmocka_unit_test(test_repair_rejects_diverged_follower),
         cmocka_unit_test(test_keeps_its_records_if_the_source_loses_them),
+        cmocka_unit_test(test_truncates_damage_only_after_a_second_comparison),
         cmocka_unit_test(test_repair_adopts_the_removed_offset_of_its_source),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
