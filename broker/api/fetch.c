@@ -333,6 +333,10 @@ static void apply_read_result(struct fetch *fetch)
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
     } else if (fetch->read.is_remote && read->error == ERR_BUSY) {
         fetch->awaits_remote = true;
+    } else if (fetch->read.is_remote && read->error == ERR_IO &&
+               replica_check(part->replica, -1, true) != KAFKA_NONE) {
+        /* The leader may have replaced the segment since this follower last read the metadata. */
+        fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else if (fetch->read.is_remote && read->error != ERR_CANCELLED) {
         /* The reader has logged the cause. */
         fetch_error(part, read->error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE

@@ -80,6 +80,23 @@ static void copies_closed_segments_and_every_replica_deletes_its_own(void **stat
     three_brokers_free(t);
 }
 
+/* The follower's view of the remote segments may be out of date, so only the leader may fail. */
+static void a_follower_that_misses_an_object_refers_to_the_leader(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    produce_segments(t, "t", 1);
+    int32_t leader = brokers_leader(t, "t");
+    for (int32_t id = 1; id <= 3; id++) {
+        tiered_await_local_start(t, id, "t", SEGMENT);
+    }
+    AUTO_FREE char *key = mem_strdup(tiered_find_object(t, "/00000000000000000000-", ".log"));
+    sim_store_remove(t->sim, key);
+    assert_int_equal(brokers_read(t, leader % 3 + 1, "t", 0), -KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(brokers_read(t, leader, "t", 0), -KAFKA_UNKNOWN_SERVER_ERROR);
+    three_brokers_free(t);
+}
+
 static void an_outage_keeps_local_segments_and_is_reported(void **state)
 {
     (void)state;
@@ -748,6 +765,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(copies_closed_segments_and_every_replica_deletes_its_own),
+        cmocka_unit_test(a_follower_that_misses_an_object_refers_to_the_leader),
         cmocka_unit_test(an_outage_keeps_local_segments_and_is_reported),
         cmocka_unit_test(failed_copies_do_not_pile_up),
         cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
