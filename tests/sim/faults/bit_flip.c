@@ -358,6 +358,32 @@ static bool may_be_in_stray(const struct flipped_bytes *flip)
             (!server->stopping && !replicas_logs_opened(server->broker->replicas)));
 }
 
+struct stray_search {
+    char dir_prefix[sizeof((struct flipped_bytes *)NULL)->path + sizeof ".left"];
+    const char *file;
+    bool is_found;
+};
+
+static void consider_stray(void *ctx, const char *path, UNUSED const uint8_t *data,
+                           UNUSED size_t size)
+{
+    struct stray_search *search = ctx;
+    search->is_found |= strncmp(path, search->dir_prefix, strlen(search->dir_prefix)) == 0 &&
+                        strcmp(strrchr(path, '/'), search->file) == 0;
+}
+
+/* An unassigned stray returns with its damage if a reassignment brings the partition back. */
+static bool is_in_stray(const struct flipped_bytes *flip)
+{
+    struct stray_search search = {.file = strrchr(flip->path, '/')};
+    if (!sim_disk_exists(flip->server->node, flip->path)) {
+        snprintf(search.dir_prefix, sizeof search.dir_prefix, "%.*s.left",
+                 (int)(search.file - flip->path), flip->path);
+        sim_disk_walk(flip->server->node, "/data", consider_stray, &search);
+    }
+    return search.is_found;
+}
+
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
@@ -384,14 +410,17 @@ static bool remains(const struct flipped_bytes *flip)
 bool faults_flip_resolved(struct simulation *run)
 {
     int kept = 0;
+    int unresolved = 0;
     for (int i = 0; i < run->flip_count; i++) {
-        if (remains(&run->flips[i])) {
+        bool is_present = remains(&run->flips[i]);
+        unresolved += is_present;
+        if (is_present || is_in_stray(&run->flips[i])) {
             run->flips[kept++] = run->flips[i];
         }
     }
     run->stats->flips_found += (uint64_t)(run->flip_count - kept);
     run->flip_count = kept;
-    return kept == 0;
+    return unresolved == 0;
 }
 
 void faults_flip_end(struct simulation *run)

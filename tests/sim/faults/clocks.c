@@ -111,7 +111,9 @@ void clocks_on_start(struct server *server)
 {
     struct simulation *run = server->simulation;
     /* A node needs its stored time to have a right one until it hears a peer. */
-    if (server->clock.years_ms < 0 && server->clock.data_losses != server->data_losses) {
+    bool is_restored = run->restoring && run->wiped == server;
+    if (server->clock.years_ms < 0 &&
+        (is_restored || server->clock.data_losses != server->data_losses)) {
         set_clock(server, server->clock.minutes_ms, 0);
     }
     if (run->clock_jumps && run->server_count == 1 && !run->recovering &&
