@@ -308,6 +308,16 @@ static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
     }
 }
 
+/* The reader has logged the cause. A follower refers the consumer to the leader, which may have
+ * replaced the segment since the follower last read the metadata. */
+static enum kafka_error remote_read_error(const struct replica *replica, enum err error)
+{
+    if (error == ERR_IO && replica_check(replica, -1, true) != KAFKA_NONE) {
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+    return error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE : KAFKA_UNKNOWN_SERVER_ERROR;
+}
+
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
@@ -333,14 +343,8 @@ static void apply_read_result(struct fetch *fetch)
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
     } else if (fetch->read.is_remote && read->error == ERR_BUSY) {
         fetch->awaits_remote = true;
-    } else if (fetch->read.is_remote && read->error == ERR_IO &&
-               replica_check(part->replica, -1, true) != KAFKA_NONE) {
-        /* The leader may have replaced the segment since this follower last read the metadata. */
-        fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else if (fetch->read.is_remote && read->error != ERR_CANCELLED) {
-        /* The reader has logged the cause. */
-        fetch_error(part, read->error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE
-                                                     : KAFKA_UNKNOWN_SERVER_ERROR);
+        fetch_error(part, remote_read_error(part->replica, read->error));
     } else if (read->damage_end_offset >= 0 || read->error == ERR_BUSY) {
         apply_damage(fetch, part);
     } else if (read->error == ERR_CANCELLED) {
