@@ -89,3 +89,8 @@ static inline struct backup_location tier_locate_description(const struct tier *
     return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
                                     key.partition};
 }
+
+static inline struct remote_call tier_call(const struct tier *tier, struct env_fs *fs)
+{
+    return (struct remote_call){{.store = tier->store, .fs = fs}, &tier->storage};
+}

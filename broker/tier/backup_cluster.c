@@ -311,7 +311,7 @@ static void remember_topics(struct cluster_description *cluster,
     }
 }
 
-static enum err load_cluster(struct cluster_task *task, const struct object_call *call,
+static enum err load_cluster(struct cluster_task *task, const struct remote_call *call,
                              const struct backup_location *location)
 {
     struct cluster_description *cluster = task->cluster;
@@ -352,7 +352,7 @@ static void cluster_run(void *ctx, struct env_fs *fs)
 {
     struct cluster_task *task = ctx;
     struct cluster_description *cluster = task->cluster;
-    struct object_call call = {.store = cluster->tier->store, .fs = fs};
+    struct remote_call call = tier_call(cluster->tier, fs);
     struct backup_location location =
         tier_locate_description(cluster->tier, (struct tiered_key){0});
     task->error = cluster->is_written ? ERR_NONE : load_cluster(task, &call, &location);

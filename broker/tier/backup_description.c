@@ -320,8 +320,8 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
                             struct err_text *text)
 {
     struct backup_location location = tier_locate_description(tier, key);
-    enum err error = backup_delete(&(struct object_call){.store = tier->store, .fs = fs}, &location,
-                                   INT64_MAX, text);
+    struct remote_call call = tier_call(tier, fs);
+    enum err error = backup_delete(&call, &location, INT64_MAX, text);
     return error == ERR_ACCESS ? ERR_NONE : error;
 }
 
@@ -329,7 +329,7 @@ static void description_run(void *ctx, struct env_fs *fs)
 {
     struct description_task *task = ctx;
     const struct tiered_partition *partition = task->description->partition;
-    struct object_call call = {.store = partition->tier->store, .fs = fs};
+    struct remote_call call = tier_call(partition->tier, fs);
     struct backup_location location = tier_locate_description(partition->tier, partition->key);
     if (task->step == STEP_DELETE) {
         task->error = description_delete(partition->tier, fs, partition->key, &task->text);

@@ -29,7 +29,7 @@ bool ownership_permits(const struct tier *tier)
 static void ownership_run(void *ctx, struct env_fs *fs)
 {
     struct ownership_task *task = ctx;
-    struct object_call call = {.store = task->tier->store, .fs = fs};
+    struct remote_call call = tier_call(task->tier, fs);
     task->error = backup_read_owner(&call, task->tier->storage.key_prefix, &task->owner,
                                     &task->arena, &task->text);
 }

@@ -49,14 +49,14 @@ static bool is_unreadable(enum err e)
 }
 
 /* Reads the description of any partition, preferably the last, which knows of added partitions. */
-static enum err read_last_partition(const struct object_call *call, struct backup_location location,
+static enum err read_last_partition(const struct remote_call *call, struct backup_location location,
                                     struct backup_partition *partition,
                                     struct backup_problems *problems, struct arena *arena,
                                     struct err_text *text)
 {
     struct object_listing listing;
     const char *folder = backup_folder(&location, BACKUP_OF_TOPIC, arena);
-    enum err e = object_store_list(call, folder, &listing, text);
+    enum err e = object_store_list(&call->objects, folder, &listing, text);
     if (e != ERR_NONE) {
         return e == ERR_CORRUPT ? ERR_IO : e;
     }
@@ -77,7 +77,7 @@ static enum err read_last_partition(const struct object_call *call, struct backu
     return e;
 }
 
-enum err backup_read_topic(const struct object_call *call, const struct backup_location *location,
+enum err backup_read_topic(const struct remote_call *call, const struct backup_location *location,
                            const struct backup_cluster *cluster,
                            struct describe_backup_response_topic *topic,
                            struct backup_problems *problems, struct arena *arena,
@@ -145,11 +145,11 @@ static void finish_entry(struct catalog_page *page)
 static enum err read_cluster(struct catalog_page *page, struct object_listing *folders,
                              struct arena *arena)
 {
-    const struct object_call *call = &page->call->objects;
+    const struct remote_call *call = page->call;
     const char *folder = backup_folder(&page->location, BACKUP_OF_CLUSTER, arena);
     page->cluster = (struct backup_cluster){.time_ms = -1};
     page->request_count += DESCRIPTION_REQUESTS;
-    RETURN_IF_ERROR(object_store_list(call, folder, folders, &page->text));
+    RETURN_IF_ERROR(object_store_list(&call->objects, folder, folders, &page->text));
     enum err e =
         backup_read(call, &page->location, &page->cluster, &page->problems, arena, &page->text);
     if (e == ERR_NOT_FOUND && folders->count > 0) {
@@ -161,7 +161,7 @@ static enum err read_cluster(struct catalog_page *page, struct object_listing *f
 
 static enum err open_clusters(struct catalog_page *page)
 {
-    const struct object_call *call = &page->call->objects;
+    const struct remote_call *call = page->call;
     const char *prefix = page->location.key_prefix;
     struct arena *arena = &page->shared_arena;
     int8_t kind = 0;
@@ -173,7 +173,7 @@ static enum err open_clusters(struct catalog_page *page)
         page->owner = (struct backup_owner){0};
         report_description(page, kind, -1, arena_printf(arena, "%s" BACKUP_OWNER_KEY, prefix));
     }
-    e = object_store_list(call, backup_folder(&page->location, BACKUP_OF_PREFIX, arena),
+    e = object_store_list(&call->objects, backup_folder(&page->location, BACKUP_OF_PREFIX, arena),
                           &page->folders, &page->text);
     page->total_count = (int32_t)page->folders.count;
     return e;
@@ -240,8 +240,8 @@ static enum err open_topics(struct catalog_page *page)
 static enum err read_topic(struct catalog_page *page, struct describe_backup_response_topic *topic)
 {
     page->request_count += DESCRIPTION_REQUESTS;
-    return backup_read_topic(&page->call->objects, &page->location, &page->cluster, topic,
-                             &page->problems, &page->entry_arena, &page->text);
+    return backup_read_topic(page->call, &page->location, &page->cluster, topic, &page->problems,
+                             &page->entry_arena, &page->text);
 }
 
 static enum err fill_topic(struct catalog_page *page, int32_t index, struct wire_value entry)
@@ -310,8 +310,8 @@ static enum err fill_partition(struct catalog_page *page, int32_t index, struct 
     out->partition = page->location.partition = index;
     out->time_ms = -1;
     page->request_count += DESCRIPTION_REQUESTS;
-    enum err e = backup_read(&page->call->objects, &page->location, &description, &page->problems,
-                             arena, &page->text);
+    enum err e =
+        backup_read(page->call, &page->location, &description, &page->problems, arena, &page->text);
     if (e == ERR_NOT_FOUND && page->is_backed_up) {
         report_description(page, BACKUP_MISSING, index,
                            backup_folder(&page->location, BACKUP_OF_DESCRIPTION, arena));

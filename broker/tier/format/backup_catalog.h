@@ -9,12 +9,11 @@ struct backup_problems;
 struct describe_backup_request;
 struct describe_backup_response;
 struct describe_backup_response_topic;
-struct object_call;
 struct remote_call;
 
 /* Describes location->topic_id from `cluster` (which may be NULL) and from the description of its
  * last described partition, whichever is newer. Returns ERR_NOT_FOUND if neither has the topic. */
-enum err backup_read_topic(const struct object_call *call, const struct backup_location *location,
+enum err backup_read_topic(const struct remote_call *call, const struct backup_location *location,
                            const struct backup_cluster *cluster,
                            struct describe_backup_response_topic *topic,
                            struct backup_problems *problems, struct arena *arena,

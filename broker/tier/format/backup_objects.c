@@ -6,7 +6,7 @@
  * Nothing relies on conditional writes, which several servers ignore. */
 #include "broker/tier/format/backup_objects.h"
 
-#include "broker/env/object_store.h"
+#include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
@@ -153,7 +153,7 @@ enum err backup_decode(struct slice object, const struct wire_message *type,
     return is_intact ? ERR_NONE : ERR_CORRUPT;
 }
 
-static enum err put_description(const struct object_call *call, const char *key,
+static enum err put_description(const struct remote_call *call, const char *key,
                                 const struct wire_message *type, const struct backup_header *header,
                                 const void *description, struct err_text *text)
 {
@@ -172,23 +172,23 @@ static enum err put_description(const struct object_call *call, const char *key,
                 key, BACKUP_OBJECT_MAX_BYTES);
         e = ERR_TOO_LARGE;
     } else {
-        e = object_store_put_version(call, key, out.bytes.data, out.bytes.size, text);
+        e = object_store_put_version(&call->objects, key, out.bytes.data, out.bytes.size, text);
     }
     return e;
 }
 
-static enum err get_description(const struct object_call *call, const char *key,
+static enum err get_description(const struct remote_call *call, const char *key,
                                 const struct wire_message *type, struct backup_header *header,
                                 void *description, struct arena *arena, struct err_text *text)
 {
     LOCAL_BYTES(object);
-    enum err e = object_store_get(call, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
+    enum err e = object_store_get(&call->objects, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
     if (e == ERR_NONE) {
         struct slice copy = {.data = arena_dup(arena, object.data, object.size),
                              .size = object.size};
         e = backup_decode(copy, type, header, description, arena);
         if (e != ERR_NONE) {
-            err_set(text, "%s in %s %s", key, call->store->location,
+            err_set(text, "%s in %s %s", key, call->objects.store->location,
                     e == ERR_CORRUPT
                         ? "is damaged; replace it with an intact copy"
                         : "has an unknown format; use the release that wrote it, or remove it");
@@ -199,7 +199,7 @@ static enum err get_description(const struct object_call *call, const char *key,
     return e;
 }
 
-static enum err delete_versions(const struct object_call *call, const char *folder,
+static enum err delete_versions(const struct remote_call *call, const char *folder,
                                 struct object_listing *listing,
                                 const struct backup_cursor *first_kept, struct err_text *text)
 {
@@ -208,8 +208,8 @@ static enum err delete_versions(const struct object_call *call, const char *fold
         const char *name = listing->entries[i].name;
         struct backup_cursor version;
         if (parse_version(name, &version) && is_earlier_pair(&version, first_kept)) {
-            e = object_store_delete(call, arena_printf(&listing->names, "%s%s", folder, name),
-                                    text);
+            e = object_store_delete(&call->objects,
+                                    arena_printf(&listing->names, "%s%s", folder, name), text);
         }
     }
     return e;
@@ -238,14 +238,14 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
     return ERR_NONE;
 }
 
-enum err backup_write(const struct object_call *call, const struct backup_location *location,
+enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text)
 {
     LOCAL_ARENA(arena);
     struct object_listing listing = {0};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err listed =
-        cursor->is_settled ? ERR_NONE : object_store_list(call, folder, &listing, text);
+        cursor->is_settled ? ERR_NONE : object_store_list(&call->objects, folder, &listing, text);
     enum err e = listed == ERR_NONE || listed == ERR_ACCESS
                      ? skip_used_pairs(folder, &listing, cursor, text)
                      : listed;
@@ -268,14 +268,14 @@ enum err backup_write(const struct object_call *call, const struct backup_locati
     return e;
 }
 
-enum err backup_delete(const struct object_call *call, const struct backup_location *location,
+enum err backup_delete(const struct remote_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text)
 {
     LOCAL_ARENA(arena);
     struct object_listing listing;
     struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
-    enum err e = object_store_list(call, folder, &listing, text);
+    enum err e = object_store_list(&call->objects, folder, &listing, text);
     if (e == ERR_NONE) {
         e = delete_versions(call, folder, &listing, &end, text);
     }
@@ -296,7 +296,7 @@ void backup_add_problem(struct backup_problems *problems,
 }
 
 struct version_search {
-    const struct object_call *call;
+    const struct remote_call *call;
     const struct backup_location *location;
     void *description;
     struct backup_problems problems;
@@ -352,7 +352,7 @@ static enum err search_versions(struct version_search *search)
 {
     struct object_listing listing;
     const char *folder = backup_folder(search->location, BACKUP_OF_DESCRIPTION, search->arena);
-    enum err e = object_store_list(search->call, folder, &listing, &search->text);
+    enum err e = object_store_list(&search->call->objects, folder, &listing, &search->text);
     int read_count = 0;
     size_t max_bytes = search->arena->used_bytes + BACKUP_DECODED_MAX_BYTES;
     for (size_t i = listing.count; e == ERR_NONE && i-- > 0;) {
@@ -370,12 +370,12 @@ static enum err search_versions(struct version_search *search)
     if (e == ERR_NONE && read_count == 0) {
         return ERR_FAIL(&search->text, ERR_NOT_FOUND,
                         "%s in %s has no description: none was written yet, or it was deleted",
-                        folder, search->call->store->location);
+                        folder, search->call->objects.store->location);
     }
     return e == ERR_NONE && search->newest.epoch < 0 ? ERR_CORRUPT : e == ERR_CORRUPT ? ERR_IO : e;
 }
 
-enum err backup_read(const struct object_call *call, const struct backup_location *location,
+enum err backup_read(const struct remote_call *call, const struct backup_location *location,
                      void *description, struct backup_problems *problems, struct arena *arena,
                      struct err_text *text)
 {
@@ -394,7 +394,7 @@ enum err backup_read(const struct object_call *call, const struct backup_locatio
     return e;
 }
 
-enum err backup_read_owner(const struct object_call *call, const char *key_prefix,
+enum err backup_read_owner(const struct remote_call *call, const char *key_prefix,
                            struct backup_owner *owner, struct arena *arena, struct err_text *text)
 {
     struct backup_header header;
@@ -402,7 +402,7 @@ enum err backup_read_owner(const struct object_call *call, const char *key_prefi
     return get_description(call, key, &wire_backup_owner, &header, owner, arena, text);
 }
 
-enum err backup_write_owner(const struct object_call *call, const char *key_prefix,
+enum err backup_write_owner(const struct remote_call *call, const char *key_prefix,
                             const struct backup_owner *owner, struct err_text *text)
 {
     LOCAL_ARENA(arena);

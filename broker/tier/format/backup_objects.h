@@ -9,7 +9,7 @@
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
 
-struct object_call;
+struct remote_call;
 
 #define BACKUP_FOLDER    "barnabas.backup/"
 #define BACKUP_OWNER_KEY BACKUP_FOLDER "owner.marker"
@@ -48,10 +48,10 @@ struct backup_cursor {
  * earlier cursor of the same epoch can hide the new one. Returns ERR_IN_USE if it lists a higher
  * epoch. Returns ERR_TOO_LARGE above BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description
  * that backup_read() would reject. */
-enum err backup_write(const struct object_call *call, const struct backup_location *location,
+enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text);
 /* Deletes the versions up to `max_epoch`, oldest first. Returns ERR_ACCESS if listing is denied. */
-enum err backup_delete(const struct object_call *call, const struct backup_location *location,
+enum err backup_delete(const struct remote_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text);
 
 /* Start with a zeroed struct. The strings are in the arena, and end in a NUL. */
@@ -71,16 +71,16 @@ void backup_add_problem(struct backup_problems *problems,
 /* Reads the newest intact version, usually with one listing and two gets. Its names, counts and
  * offsets are validated. Adds the damaged and foreign versions that may be newer to `problems`.
  * Returns ERR_NOT_FOUND if there is no version, and ERR_CORRUPT if none is intact. */
-enum err backup_read(const struct object_call *call, const struct backup_location *location,
+enum err backup_read(const struct remote_call *call, const struct backup_location *location,
                      void *description, struct backup_problems *problems, struct arena *arena,
                      struct err_text *text);
 
 /* The ownership marker of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it
  * is damaged, and ERR_UNSUPPORTED if it is foreign. */
-enum err backup_read_owner(const struct object_call *call, const char *key_prefix,
+enum err backup_read_owner(const struct remote_call *call, const char *key_prefix,
                            struct backup_owner *owner, struct arena *arena, struct err_text *text);
-enum err backup_write_owner(const struct object_call *call, const char *key_prefix,
+enum err backup_write_owner(const struct remote_call *call, const char *key_prefix,
                             const struct backup_owner *owner, struct err_text *text);
 
 /* Decodes and validates an object that should hold a `type`. The results also point into `object`.

@@ -82,7 +82,7 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
     struct backup_extent extent = {0};
     const char *problem = NULL;
     plan->source = locate_source(topic, topic->source_topic_id, partition, arena);
-    enum err e = backup_read(&call->objects, &plan->source, found, &problems, arena, text);
+    enum err e = backup_read(call, &plan->source, found, &problems, arena, text);
     if (e == ERR_NONE) {
         /* Listings take most of a restore's time. Such a topic was created only after they passed.
          */
@@ -124,7 +124,7 @@ enum err restore_read_cluster(const struct remote_call *call, const restored_top
 {
     struct backup_location source = locate_source(topic, uuid_zero(), 0, arena);
     struct backup_problems problems = {0};
-    enum err e = backup_read(&call->objects, &source, cluster, &problems, arena, text);
+    enum err e = backup_read(call, &source, cluster, &problems, arena, text);
     if (e != ERR_NONE) {
         *cluster = (struct backup_cluster){0};
     } else if (problems.count > 0) {
@@ -177,8 +177,8 @@ static void read_source_topic(void *task, struct env_fs *fs)
     if (job->error != ERR_NONE && job->error != ERR_CORRUPT) {
         return;
     }
-    enum err e = backup_read_topic(&call.objects, &source, &cluster, &found,
-                                   &(struct backup_problems){0}, &r->arena, &text);
+    enum err e = backup_read_topic(&call, &source, &cluster, &found, &(struct backup_problems){0},
+                                   &r->arena, &text);
     if (e != ERR_NONE) {
         job->error = ERR_FAIL(&job->text, e, "cannot read the topic's description: %s", text.text);
         return;
@@ -308,7 +308,7 @@ static void write_claim(void *task, struct env_fs *fs)
 {
     struct request_job *job = task;
     struct restore_request *r = job->request;
-    struct object_call call = {r->tier->store, fs, &r->has_ended};
+    struct remote_call call = {{r->tier->store, fs, &r->has_ended}, &r->tier->storage};
     const char *prefix = r->tier->storage.key_prefix;
     struct backup_owner old;
     job->error = backup_read_owner(&call, prefix, &old, &r->arena, &job->text);

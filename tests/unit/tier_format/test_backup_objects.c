@@ -48,15 +48,14 @@ static int reset(void **state)
 static void write_version(struct backup_cursor *cursor, int64_t time_ms, enum err expected)
 {
     partition.time_ms = time_ms;
-    assert_int_equal(backup_write(&CALL.objects, &orders, cursor, &partition, &text), expected);
+    assert_int_equal(backup_write(&CALL, &orders, cursor, &partition, &text), expected);
 }
 
 static void write_cluster(struct backup_cluster cluster)
 {
     struct backup_location location = {.key_prefix = "old-", .cluster_id = CLUSTER_ID};
-    assert_int_equal(
-        backup_write(&CALL.objects, &location, &(struct backup_cursor){0}, &cluster, &text),
-        ERR_NONE);
+    assert_int_equal(backup_write(&CALL, &location, &(struct backup_cursor){0}, &cluster, &text),
+                     ERR_NONE);
 }
 
 /* Returns the time of the newest version, or the negated error. */
@@ -64,7 +63,7 @@ static int64_t read_newest(void)
 {
     struct backup_partition out;
     problems = (struct backup_problems){0};
-    enum err e = backup_read(&CALL.objects, &orders, &out, &problems, &arena, &text);
+    enum err e = backup_read(&CALL, &orders, &out, &problems, &arena, &text);
     return e == ERR_NONE ? out.time_ms : -(int64_t)e;
 }
 
@@ -134,9 +133,9 @@ static void a_replaced_leader_changes_nothing(void **state)
     write_version(&old, 3, ERR_NONE);
     write_version(&(struct backup_cursor){.epoch = 9}, 4, ERR_IN_USE);
     assert_int_equal(read_newest(), 2);
-    assert_int_equal(backup_delete(&CALL.objects, &orders, 9, &text), ERR_NONE);
+    assert_int_equal(backup_delete(&CALL, &orders, 9, &text), ERR_NONE);
     assert_int_equal(read_newest(), 2);
-    assert_int_equal(backup_delete(&CALL.objects, &orders, INT64_MAX, &text), ERR_NONE);
+    assert_int_equal(backup_delete(&CALL, &orders, INT64_MAX, &text), ERR_NONE);
     assert_int_equal(memory_store.count, 0);
 }
 
@@ -301,7 +300,7 @@ static void topics_are_found_without_the_cluster_description(void **state)
         assert_int_equal(response.topics.items[1].deleted_ms, time_ms);
     }
     struct backup_owner owner = {.cluster_id = wire_str(CLUSTER_ID)};
-    assert_int_equal(backup_write_owner(&CALL.objects, "old-", &owner, &text), ERR_NONE);
+    assert_int_equal(backup_write_owner(&CALL, "old-", &owner, &text), ERR_NONE);
     describe(BACKUP_CLUSTERS, KAFKA_NONE, 0);
     assert_int_equal(response.clusters.count, 1);
     assert_true(wire_str_is(response.clusters.items[0].cluster_id, CLUSTER_ID));
@@ -322,7 +321,7 @@ static void a_damaged_backup_is_not_an_empty_topic(void **state)
         .name = partition.topic, .topic_id = orders.topic_id, .partition_count = 1};
     struct backup_cluster cluster = {.topics = {&before_backup, 1}};
     struct describe_backup_response_topic topic;
-    assert_int_equal(backup_read_topic(&CALL.objects, &orders, &cluster, &topic,
+    assert_int_equal(backup_read_topic(&CALL, &orders, &cluster, &topic,
                                        &(struct backup_problems){0}, &arena, &text),
                      ERR_NONE);
     assert_true(topic.is_backed_up);
