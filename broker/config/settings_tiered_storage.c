@@ -23,6 +23,11 @@ const struct setting_def table_remote[] = {
     NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
            "A value of -1 means the local retention time."),
+    NUMBER("remote.backup.election.timeout.ms", INT, "10000", 0, INT32_MAX, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "Specifies how long the leader of a tiered or backed-up partition waits for the object "
+           "store after an unclean election, to load the records that its log lacks. A value of 0 "
+           "disables the comparison."),
     NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "

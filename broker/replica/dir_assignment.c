@@ -534,6 +534,7 @@ void replica_replace_log(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading && replica->move == NULL);
     leader_recovery_end(replica);
+    replica_stop_restore(replica);
     replica->log_confirmed = false;
     follower_stop(replica);
     reset_for_reopen(replica);

@@ -166,8 +166,16 @@ void isr_maybe_confirm(struct replica *replica)
     }
     const struct image_partition *partition = replica_metadata(replica);
     isr->is_confirmed = true;
-    if (partition != NULL && partition->removing.count == partition->replicas.count - 1 &&
-        partition->removing.count > 0 && !ids_contain(partition->removing, isr->ids[0])) {
+    if (partition == NULL) {
+        return;
+    }
+    bool ends_move = partition->removing.count == partition->replicas.count - 1 &&
+                     partition->removing.count > 0 &&
+                     !ids_contain(partition->removing, isr->ids[0]);
+    /* No follower will end this state, so every later election would wait for the object store. */
+    bool ends_recovery = partition->recovery == IMAGE_RECOVERING && replica->replica_count == 1 &&
+                         replica->backup != NULL;
+    if (ends_move || ends_recovery) {
         propose_change(replica, ISR_CONFIRMING, mem_dup(isr->ids, sizeof *isr->ids), 1);
     }
 }

@@ -63,7 +63,8 @@ void isr_propose_handoff(struct replica *replica, int32_t successor);
  * controller that does not know its tag changes nothing. No other ISR change may be pending. */
 void isr_propose_leader_move(struct replica *replica);
 /* Lets a reassignment remove the other replicas if this leader is the only ISR member and has no
- * damage. The request repeats the ISR (broker/controller/reassignment_state.c). */
+ * damage. The request repeats the ISR (broker/controller/reassignment_state.c). It also ends the
+ * recovery of a sole replica that has a backup (KIP-704). */
 void isr_maybe_confirm(struct replica *replica);
 /* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
 void isr_propose_removal(struct replica *replica, int32_t id);

@@ -20,7 +20,8 @@
  * - The source is damaged. The leader waits until the range is repaired or skipped, because the
  *   source would otherwise have to truncate the intact records after it.
  * - The logs have diverged. See should_copy_from().
- * - An unclean election accepts the loss of records, so its leader does not recover. */
+ * - An unclean election accepts the loss of records, so its leader asks no other broker. Like
+ *   the last known leader, it then asks the object store (restore.c). */
 #include "broker/replica/leader_recovery.h"
 
 #include "broker/replica/compaction.h"
@@ -354,7 +355,7 @@ static void check_recovery(struct leader_recovery *recovery, int64_t now)
     }
     if (recovery->replica->leading) {
         check_leading(recovery, now);
-    } else if (recovery->source == NULL) {
+    } else if (recovery->source == NULL && !recovery->replica->is_loading) {
         check_waiting(recovery, now);
     }
 }
@@ -389,6 +390,21 @@ bool leader_recovery_needs(const struct replica *replica, int32_t follower_id)
     const struct recovery_peer *peer = leader_recovery_peer(replica, follower_id);
     return peer != NULL && !has_appended(replica) &&
            (peer->state != PEER_KNOWN || should_copy_from(replica, peer));
+}
+
+void leader_recovery_on_log_loaded(struct replica *replica)
+{
+    struct leader_recovery *recovery = replica->recovery;
+    if (recovery == NULL) {
+        return;
+    }
+    FOR_EACH_MUTABLE(peer, recovery->peers, recovery->peer_count) {
+        peer->query = 0;
+        if (is_ahead_of_leader(replica, peer)) {
+            peer->state = PEER_UNKNOWN;
+            recovery->deadline_ms = env_now_ms(replica->manager->env) + timeout_ms(replica);
+        }
+    }
 }
 
 void leader_recovery_on_metadata(struct replica *replica)

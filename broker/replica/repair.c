@@ -451,7 +451,30 @@ static void send_fetch(struct repair *repair, int32_t broker_id, const struct lo
     rpc_send(replica->manager->config.rpc, &repair->call);
 }
 
-static enum err read_remote_batches(struct repair *repair, struct remote_read *read,
+/* Returns true if the copy and the log agree on which records compaction has deleted, so that the
+ * copy's batches need not fill the damaged range exactly. */
+static bool prepare_to_mix(struct repair *repair, const struct remote_segment *segment)
+{
+    const struct replica *replica = repair->replica;
+    struct log *log = replica->log;
+    if (replica->tiered != NULL ||
+        (!log_configuration(log)->compacted && log_mapped_offset(log) <= log_start(log))) {
+        return true;
+    }
+    repair->is_stored_elsewhere = true;
+    const struct log_damage *range = log_damage_from(log, repair->offset);
+    struct copy_compaction copy;
+    if (range == NULL || log_damage_is_unconfirmed(range) ||
+        !tiered_partition_describe_copy(replica->backup, segment, &copy) ||
+        !log_may_mix_batches(log, repair->offset, copy.clean_offset, copy.mapped_offset)) {
+        return false;
+    }
+    bool is_saved = log_adopt_removal(log, repair->offset, copy.mapped_offset);
+    repair->unanswered |= !is_saved;
+    return is_saved;
+}
+
+static enum err read_remote_batches(struct repair *repair, struct remote_read *read, bool *may_mix,
                                     struct err_text *text)
 {
     const struct replica *replica = repair->replica;
@@ -459,17 +482,13 @@ static enum err read_remote_batches(struct repair *repair, struct remote_read *r
         return ERR_FAIL(text, ERR_OUT_OF_RANGE, "the topic no longer uses it");
     }
     struct remote_range range = tiered_partition_range(replica->backup);
-    if (remote_log_find(range.log, range.lineage, read->offset, &range.end_offset) == NULL) {
+    const struct remote_segment *segment =
+        remote_log_find(range.log, range.lineage, read->offset, &range.end_offset);
+    if (segment == NULL) {
         err_set(text, "no segment has the offset");
         return remote_log_is_loaded(range.log) ? ERR_OUT_OF_RANGE : ERR_BUSY;
     }
-    if (replica->tiered == NULL &&
-        (log_configuration(replica->log)->compacted || log_mapped_offset(replica->log) > 0)) {
-        repair->is_stored_elsewhere = true;
-        return ERR_FAIL(text, ERR_OUT_OF_RANGE,
-                        "the backup has the offset, but it may be older than the last compaction; "
-                        "restore the topic under another name to read it");
-    }
+    *may_mix = prepare_to_mix(repair, segment);
     read->limit_offset = range.end_offset;
     return remote_read(tier_reads(replica->manager->config.tier)->reader,
                        &(struct remote_requester){.id = repair}, &range, read, text);
@@ -481,15 +500,17 @@ static void read_remote(struct repair *repair)
     struct err_text text = {"it returned no records"};
     struct remote_read read = {
         .offset = repair->offset, .max_bytes = FETCH_MAX_BYTES, .min_one_batch = true};
-    enum err error = read_remote_batches(repair, &read, &text);
+    bool may_mix = false;
+    enum err error = read_remote_batches(repair, &read, &may_mix, &text);
     if (error == ERR_BUSY && env_now_ms(env) < repair->remote_until_ms) {
         env_timer_after(env, &repair->timer, REMOTE_POLL_MS);
         return;
     }
     repair->remote_until_ms = 0;
     if (error == ERR_NONE && read.batches.size > 0) {
-        log_repair(repair->replica->log, repair->offset, read.batches.data, read.batches.size,
-                   on_repaired, repair);
+        (may_mix ? log_repair : log_repair_exactly)(repair->replica->log, repair->offset,
+                                                    read.batches.data, read.batches.size,
+                                                    on_repaired, repair);
     } else {
         note_reason(repair, error == ERR_NONE || error == ERR_OUT_OF_RANGE || error == ERR_CORRUPT,
                     error == ERR_BUSY ? "it did not respond in time" : text.text);

@@ -40,6 +40,13 @@ enum replica_failure {
     FAILURE_NO_RESOURCES  /* Out of disk space or file descriptors; the open is retried. */
 };
 
+/* How far the leader has come in this epoch with comparing its log with the object store. */
+enum store_recovery_state {
+    STORE_RECOVERY_NONE,
+    STORE_RECOVERY_STARTED, /* replica->restore is the recovery. It runs while is_loading is set. */
+    STORE_RECOVERY_FINISHED
+};
+
 enum { THROTTLE_SAMPLES = 11 };
 
 struct replica_throttle {
@@ -140,7 +147,8 @@ struct replica {
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
-    bool is_loading; /* A restore fills the log, and the replica leads afterwards. */
+    bool is_loading;        /* A restore fills the log, and the replica leads afterwards. */
+    uint8_t store_recovery; /* enum store_recovery_state */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
      * clients or report that the partition has no leader. */
     int64_t redirect_after_ms;

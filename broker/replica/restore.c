@@ -1,4 +1,4 @@
-/* Connects the leaders of restored topics to broker/tier/restore. */
+/* Connects the leaders of restored topics, and uncleanly elected ones, to broker/tier/restore. */
 #include "broker/metadata/restores.h"
 #include "broker/replica/follower_tracking.h"
 #include "broker/replica/leader_recovery.h"
@@ -10,8 +10,11 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
     replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
     replica_clamp_high_watermark(replica);
     replica_mark_changed(replica);
+    leader_recovery_on_log_loaded(replica);
     if (is_complete) {
         replica->is_loading = false;
+    }
+    if (is_complete && replica->recovery == NULL) {
         replica_begin_leading(replica);
     }
 }
@@ -27,6 +30,40 @@ static bool is_restored_log_replicated(void *ctx)
 static void on_restored_topic_opened(void *ctx)
 {
     tiering_update(ctx);
+}
+
+static bool accepts_loss(void *ctx)
+{
+    const struct replica *replica = ctx;
+    return replica->settings->unclean_election;
+}
+
+/* A partition stays RECOVERING until its leader changes or confirms the ISR (KIP-704). */
+static bool needs_store_recovery(const struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    const struct replica_settings *settings = replica->settings;
+    return manager->config.tier != NULL && manager->image != NULL &&
+           (settings->log.tiered || settings->tiered.backup_target_ms > 0) &&
+           replica_metadata(replica)->recovery == IMAGE_RECOVERING &&
+           !restores_is_pending(manager->image, &replica->key.topic_id);
+}
+
+/* Starts or finishes the store recovery. Returns true if the replica must wait for it. */
+static bool recover_from_store(struct replica *replica, const struct restore_target *target)
+{
+    ASSERT(!replica->is_loading);
+    if (replica->store_recovery == STORE_RECOVERY_NONE && needs_store_recovery(replica)) {
+        ASSERT(replica->restore == NULL);
+        replica->restore =
+            store_recovery_start(replica->manager->config.tier, replica->topic, target);
+        replica->is_loading = replica->restore != NULL;
+    } else if (replica->store_recovery == STORE_RECOVERY_STARTED) {
+        RELEASE_AND_NULL(store_recovery_finish, replica->restore);
+    }
+    replica->store_recovery =
+        replica->is_loading ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
+    return replica->is_loading;
 }
 
 bool replica_is_restoring(const struct replica *replica)
@@ -45,7 +82,11 @@ bool replica_start_restore(struct replica *replica)
                                     replica,
                                     on_restored_log_changed,
                                     is_restored_log_replicated,
-                                    on_restored_topic_opened};
+                                    on_restored_topic_opened,
+                                    accepts_loss};
+    if (recover_from_store(replica, &target)) {
+        return true;
+    }
     if (manager->config.tier != NULL && replica->restore == NULL) {
         replica->restore =
             partition_restore_start(manager->config.tier, &target, &replica->is_loading);
@@ -67,5 +108,6 @@ void replica_stop_restore(struct replica *replica)
 {
     partition_restore_stop(replica->restore);
     replica->restore = NULL;
+    replica->store_recovery = STORE_RECOVERY_NONE;
     replica->is_loading = false;
 }

@@ -2,7 +2,7 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/tier/backup.h"
 
 static struct remote_reader_limits get_limits(const struct tier *tier)
 {
@@ -66,4 +66,17 @@ struct remote_range tiered_partition_range(const struct tiered_partition *partit
                                  .end_offset = log_local_start(log),
                                  .waits_at_gap = start_recovery_is_pending(partition),
                                  .max_message_bytes = log_configuration(log)->max_message_bytes};
+}
+
+bool tiered_partition_describe_copy(const struct tiered_partition *partition,
+                                    const struct remote_segment *segment,
+                                    struct copy_compaction *out)
+{
+    const struct description *description = tiered_partition_description(partition);
+    if (description == NULL) {
+        return false;
+    }
+    const struct chain *chain = &description->stored;
+    *out = (struct copy_compaction){MAX(chain->clean_offset, 1), chain->mapped_offset};
+    return ARRAY_ANY(link, chain->items, chain->count, uuid_equal(&link->id, &segment->id));
 }

@@ -21,3 +21,14 @@ struct remote_range tiered_partition_range(const struct tiered_partition *partit
 /* For the rest of the module. These create the reader, and apply dynamic settings to it. */
 void tier_reads_start(struct tier *tier);
 void tier_reads_configure(struct tier *tier);
+
+/* How far the copies of an untiered log were compacted (broker/log/cleaner/removal.h). */
+struct copy_compaction {
+    int64_t clean_offset;  /* At least 1. */
+    int64_t mapped_offset; /* An upper bound of their removed offset. */
+};
+
+/* Returns false unless the replica leads, and its stored description names the segment. */
+bool tiered_partition_describe_copy(const struct tiered_partition *partition,
+                                    const struct remote_segment *segment,
+                                    struct copy_compaction *out);

@@ -216,8 +216,9 @@ struct tier {
     int64_t damage_events;
     struct logger_limit damage_warning;
     struct {
-        int32_t requests, attempts, downloads;
-    } restore_counts; /* Those that are running. */
+        int32_t requests, comparisons, attempts, downloads;
+    } restore_counts;             /* Those that are running. */
+    int64_t recovery_progress_ms; /* When any store recovery last advanced. */
     struct image_sync image_sync;
     struct store_check check;
     int64_t image_offset;

@@ -2,6 +2,9 @@
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
+#include "console/cluster/session.h"
+#include "console/cluster/stored_copies.h"
+#include "console/model/clock.h"
 #include "console/model/advice.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
@@ -202,6 +205,49 @@ static void print_causes(const struct model *m, const struct target *t)
     }
 }
 
+static void on_store_described(void *ctx, const struct client_result *result)
+{
+    struct stored_copies *copies = ctx;
+    if (result->response == NULL) {
+        err_set(&copies->error, "%s", result->error_message);
+    } else {
+        (void)stored_copies_advance(copies, result->response);
+    }
+}
+
+/* Appends what the object store has of the first offline partition that it has at all. This is only
+ * advice, so a store that fails or a missing right must not delay or change the report. */
+static void add_stored_copy(const struct options *o, const struct model *m, char summary[TEXT_MAX])
+{
+    enum { STORE_READ_MS = 3000 };
+    LOCAL_ARENA(arena);
+    struct stored_copies *copies = stored_copies_new(m, &arena);
+    FOR_EACH_PARTITION(p, m) {
+        if (model_partition_fault(p) == MODEL_OFFLINE) {
+            stored_copies_add(copies, p);
+        }
+    }
+    const struct stored_copy *found = NULL;
+    int64_t deadline_ms = clock_ms() + STORE_READ_MS;
+    struct session session;
+    session_open(&session, NULL, NULL);
+    bool is_connected = session_connect(&session, &o->target, &copies->error) == ERR_NONE;
+    while (is_connected && found == NULL && copies->read_count < copies->count &&
+           copies->error.text[0] == '\0' && clock_ms() < deadline_ms) {
+        session_call(&session, cluster_any(),
+                     client_request_of(WIRE_DESCRIBE_BACKUP, &copies->request, STORE_READ_MS,
+                                       on_store_described, copies));
+        found = ARRAY_FIND(copy, copies->items, copies->read_count, copy->end_offset > 0);
+    }
+    session_close(&session);
+    if (found != NULL) {
+        text_add(summary, ": %s-%d is offline, and the object store has it %s", found->topic,
+                 (int)found->partition, stored_copies_format(found, TEXT_BUFFER));
+        advice_add(summary, "; if its replicas are lost, bring back the best copy with: barnabas "
+                            "partition elect-unclean");
+    }
+}
+
 /* With long names, a group's remedy does not fit in the summary. */
 static void print_omitted_remedy(const struct options *o, const struct model *m,
                                  const char *summary)
@@ -264,6 +310,9 @@ int health_check_run(const struct options *o)
         return CHECK_UNKNOWN;
     }
     enum model_health health = check(o, m, summary);
+    if (!of_broker && o->check_group == NULL && model_count(m).offline > 0) {
+        add_stored_copy(o, m, summary);
+    }
     if (m->mute_error != NULL) {
         PRINT_ERROR("%s", TEXT_SAFE(m->mute_error));
     }

@@ -275,11 +275,11 @@ static void a_missing_segment_is_repaired_from_the_backup(void **state)
     assert_int_equal(brokers_read(t, 1, "t", 0), 10);
 }
 
-static void a_missing_compacted_segment_stays_in_the_backup(void **state)
+static void a_missing_compacted_segment_is_repaired_too(void **state)
 {
     (void)state;
     lose_first_segment("compact");
-    assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_CORRUPT_MESSAGE);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 10);
 }
 
 static void described_segments_are_kept_for_a_limited_time(void **state)
@@ -950,7 +950,7 @@ int main(void)
         cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
                                   end_cluster),
         cmocka_unit_test_teardown(a_missing_segment_is_repaired_from_the_backup, end_cluster),
-        cmocka_unit_test_teardown(a_missing_compacted_segment_stays_in_the_backup, end_cluster),
+        cmocka_unit_test_teardown(a_missing_compacted_segment_is_repaired_too, end_cluster),
         cmocka_unit_test_teardown(a_damaged_transaction_has_no_outcome, end_cluster),
         cmocka_unit_test_teardown(described_segments_are_kept_for_a_limited_time, end_cluster),
         cmocka_unit_test_teardown(the_target_is_met_across_a_failover, end_cluster),

@@ -187,7 +187,7 @@ static void followers_recover_from_an_unclean_election(void **state)
     brokers_stop(c.t, old_leader);
     brokers_await_leader(c.t, third, TOPIC, false);
     assert_int_equal(brokers_elect_unclean(c.t, third, TOPIC), 0);
-    brokers_run(c.t, 3000);
+    brokers_run(c.t, 15000); /* The leader stops waiting for the store. */
     c.leader = brokers_leader(c.t, TOPIC);
     assert_int_equal(c.leader, c.follower);
     tiered_set_outage(c.t, false);

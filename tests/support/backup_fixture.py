@@ -20,14 +20,14 @@ Record = collections.namedtuple('Record', 'offset timestamp_ms key value')
 
 
 class BackupCluster(Cluster):
-    def __init__(self, test, count, store, prefix, *settings):
+    def __init__(self, test, count, store, prefix, *settings, **options):
         """`store` is the settings that select the object store. The cluster starts at once, and ends with the test."""
         super().__init__(count, *KAFKA_TIMEOUTS, *map('='.join, store.items()), 'rsm.config.key.prefix=' + prefix,
                          'remote.log.storage.system.enable=true', 'remote.log.manager.task.interval.ms=200',
                          'remote.backup.interval.ms=500', 'remote.backup.target.min.ms=1', 'log.retention.check.interval.ms=500',
                          'log.initial.task.delay.ms=0', 'log.cleaner.backoff.ms=200', 'auto.create.topics.enable=false',
                          'rlmm.config.remote.log.metadata.topic.num.partitions=2', 'offsets.topic.num.partitions=3',
-                         'transaction.state.log.num.partitions=1', 'group.initial.rebalance.delay.ms=0', *settings)
+                         'transaction.state.log.num.partitions=1', 'group.initial.rebalance.delay.ms=0', *settings, **options)
         self.client = Client({b.node_id: b.address for b in self.brokers}, threading.Event(), threading.Event())
         test.addCleanup(self.close)
         test.addCleanup(self.client.close)

@@ -294,6 +294,10 @@ static enum err summarize_partition(struct catalog_page *page,
     FOR_EACH_ITEM(segment, description->segments) {
         out->size_bytes += segment->size_bytes;
         out->max_timestamp_ms = MAX(out->max_timestamp_ms, segment->max_timestamp_ms);
+        FOR_EACH_ITEM(epoch, segment->epochs) {
+            out->last_epoch =
+                epoch->offset < segment->valid_end ? epoch->leader_epoch : out->last_epoch;
+        }
     }
     FOR_EACH_ITEM(txn, description->open_transactions) {
         out->open_transaction_count += txn->outcome == BACKUP_OUTCOME_UNKNOWN;

@@ -20,26 +20,26 @@ enum { DAMAGED_STATES_MAX = 8 }; /* Limits what a tiered partition downloads. */
 
 static const struct remote_log BORROWING_LOG = {.topic = "", .may_borrow = true};
 
-static bool has_pending_writes(const struct log *log)
+bool restore_has_pending_writes(const struct log *log)
 {
     return log_is_restarting(log) || log_end(log) < log_assigned_end(log);
 }
 
-static void append_restored(struct partition_restore *r, const uint8_t *data, size_t size)
+static enum err append_restored(const struct partition_restore *r, const uint8_t *data, size_t size,
+                                struct err_text *text)
 {
-    ASSERT(!r->status.is_done); /* Clients and other partitions rely on a reported log. */
+    /* Clients and other partitions rely on a reported log. */
+    ASSERT(!r->status.is_done || r->ops->is_in_place);
     struct buf *buf = buf_copy(data, size);
-    if (r->attempt.error == ERR_NONE) {
-        r->attempt.error =
-            log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text);
-    }
+    enum err e = log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, text);
     buf_unref(buf);
     r->target.log_changed(r->target.replica, false);
+    return e;
 }
 
-static int find_outcome(const struct partition_restore *r, int64_t id, int64_t first_offset)
+static int find_outcome(const struct backup_partition *source, int64_t id, int64_t first_offset)
 {
-    FOR_EACH_ITEM(txn, r->attempt.plan.description.open_transactions) {
+    FOR_EACH_ITEM(txn, source->open_transactions) {
         if (txn->producer_id == id && txn->first_offset == first_offset) {
             return txn->outcome;
         }
@@ -50,7 +50,8 @@ static int find_outcome(const struct partition_restore *r, int64_t id, int64_t f
 static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
 {
     struct partition_restore *r = ctx;
-    if (find_outcome(r, producer_id, first_offset) != BACKUP_OUTCOME_ABORT &&
+    if (find_outcome(&r->attempt.plan.description, producer_id, first_offset) !=
+            BACKUP_OUTCOME_ABORT &&
         r->status.aborted_count++ < RESTORE_LISTED_TRANSACTIONS) {
         r->status.aborted.items[r->status.aborted.count++] =
             (struct stored_restore_progress_transaction){producer_id, first_offset};
@@ -62,7 +63,7 @@ static void finish_loading(struct partition_restore *r)
 {
     struct log *log = r->target.log;
     restored_partition *status = &r->status;
-    if (has_pending_writes(log)) {
+    if (restore_has_pending_writes(log)) {
         return;
     }
     log_advance_start(log, MIN(status->start_offset, status->end_offset));
@@ -92,20 +93,40 @@ static void finish_loading(struct partition_restore *r)
     restore_finish_attempt(r);
 }
 
-static void append_end_marker(struct partition_restore *r, struct txn_marker marker)
+static enum err append_end_marker(const struct partition_restore *r, struct txn_marker marker,
+                                  struct err_text *text)
 {
     LOCAL_BYTES(batch);
     marker.timestamp_ms = env_timestamp_ms(r->tier->env);
     txn_marker_build(&marker, &batch);
     batch_set_base_offset(batch.data, MAX(log_assigned_end(r->target.log), r->status.end_offset));
     batch_set_leader_epoch(batch.data, r->target.leader_epoch);
-    append_restored(r, batch.data, batch.size);
+    return append_restored(r, batch.data, batch.size, text);
 }
 
-static void end_transactions(struct partition_restore *r)
+enum err restore_end_transactions(const struct partition_restore *r,
+                                  const struct backup_partition *source, struct err_text *text)
+{
+    size_t count = log_producers(r->target.log, NULL);
+    AUTO_FREE struct log_producer *producers = mem_array(count + 1, sizeof *producers);
+    (void)log_producers(r->target.log, producers);
+    FOR_EACH(p, producers, count) {
+        if (p->txn_first_offset >= 0) {
+            bool commits =
+                find_outcome(source, p->id, p->txn_first_offset) == BACKUP_OUTCOME_COMMIT;
+            struct txn_marker marker = {p->id, (int16_t)MAX(p->epoch, 0),
+                                        MAX(p->coordinator_epoch, 0), commits, 0};
+            RETURN_IF_ERROR(append_end_marker(r, marker, text));
+        }
+    }
+    return ERR_NONE;
+}
+
+void restore_append_markers(struct partition_restore *r)
 {
     const struct log *log = r->target.log;
-    if (has_pending_writes(log) || !log_last_stable_known(log) || log_lacks_first_snapshot(log)) {
+    if (restore_has_pending_writes(log) || !log_last_stable_known(log) ||
+        log_lacks_first_snapshot(log)) {
         return;
     }
     size_t count = log_producers(log, NULL);
@@ -118,14 +139,12 @@ static void end_transactions(struct partition_restore *r)
         if (p->id < RESTORE_PRODUCER_ID_MAX) {
             r->next_producer_id = MAX(r->next_producer_id, p->id + 1);
         }
-        if (p->txn_first_offset >= 0) {
-            bool commits = find_outcome(r, p->id, p->txn_first_offset) == BACKUP_OUTCOME_COMMIT;
-            append_end_marker(r, (struct txn_marker){p->id, (int16_t)MAX(p->epoch, 0),
-                                                     MAX(p->coordinator_epoch, 0), commits, 0});
-        }
     }
-    if (needs_reset) {
-        append_end_marker(r, (struct txn_marker){.producer_id = PRODUCER_RESET_ID});
+    struct restore_attempt *a = &r->attempt;
+    a->error = restore_end_transactions(r, &a->plan.description, &a->text);
+    if (needs_reset && a->error == ERR_NONE) {
+        a->error =
+            append_end_marker(r, (struct txn_marker){.producer_id = PRODUCER_RESET_ID}, &a->text);
     }
     restore_continue(r, finish_loading);
 }
@@ -171,8 +190,6 @@ static enum err download_block(struct partition_restore *r, const struct remote_
     return a->found_damage ? ERR_NONE : e;
 }
 
-static void download_segments(struct partition_restore *r);
-
 /* Applies on_gap to damage inside an object, which the plan cannot have seen. */
 static void omit_damaged(struct partition_restore *r)
 {
@@ -184,11 +201,11 @@ static void omit_damaged(struct partition_restore *r)
         log_truncate_fully(r->target.log,
                            a->plan.description.segments.items[a->next_index].valid_end);
         r->target.log_changed(r->target.replica, false);
-        restore_continue(r, download_segments);
+        restore_continue(r, restore_download_segments);
     } else {
         a->plan.description.open_transactions.count = 0;
         r->status.end_offset = log_assigned_end(r->target.log);
-        restore_continue(r, end_transactions);
+        restore_continue(r, r->ops->complete_log);
     }
 }
 
@@ -215,18 +232,19 @@ static void append_block(struct partition_restore *r)
         }
     }
     if (at > first) {
-        append_restored(r, a->batches.data + first, at - first);
+        a->error = append_restored(r, a->batches.data + first, at - first, &a->text);
     }
     r->status.restored_bytes += (int64_t)a->batches.size;
     if (at > first && a->error == ERR_NONE) {
         tier_reset_backoff(&r->backoff);
     }
     (void)remote_reader_charge(r->tier->reads.reader, (int64_t)a->batches.size);
-    restore_continue(r, a->found_damage && log_assigned_end(log) < valid_end ? omit_damaged
-                                                                             : download_segments);
+    restore_continue(r, a->found_damage && log_assigned_end(log) < valid_end
+                            ? omit_damaged
+                            : restore_download_segments);
 }
 
-static void download_segments(struct partition_restore *r)
+void restore_download_segments(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
     for (; a->next_index < a->plan.description.segments.count; a->next_index++) {
@@ -241,8 +259,8 @@ static void download_segments(struct partition_restore *r)
         a->scan = (struct object_scan){0};
     }
     if (a->next_index == a->plan.description.segments.count) {
-        restore_continue(r, end_transactions);
-    } else if (!has_pending_writes(r->target.log) &&
+        restore_continue(r, r->ops->complete_log);
+    } else if (!restore_has_pending_writes(r->target.log) &&
                remote_reader_charge(r->tier->reads.reader, 0)) {
         if (a->scan.segment == NULL) {
             struct remote_segment segment = describe_borrowed(a, a->next_index);
@@ -272,6 +290,15 @@ static void on_borrow_started(struct remote_request *request, enum err error, co
     }
 }
 
+/* The disks that had a partition may also have had __remote_log_metadata. */
+static bool is_forgotten(const struct remote_log *remote, const struct remote_segment *segment,
+                         const struct remote_segment *known)
+{
+    struct remote_lineage no_log = {&(struct epochs){0}, 0};
+    return known != NULL ? known->state == REMOTE_COPY_STARTED
+                         : segment->end_offset >= remote_log_deleted_end(remote, no_log);
+}
+
 /* A segment keeps its id, so a repetition adds nothing. That is safe because the tier deletes no
  * segment of the partition before the restore is done, and never the objects of a borrowed one. */
 static void borrow_segments(struct partition_restore *r)
@@ -284,7 +311,12 @@ static void borrow_segments(struct partition_restore *r)
             {.done = on_borrow_started}, r, describe_borrowed(a, a->next_index)};
         const struct remote_segment *known = remote_log_segment(a->remote, &write->segment.id);
         r->status.restored_bytes += write->segment.size_bytes;
-        if (known == NULL || !known->is_recorded) {
+        if (r->ops->is_in_place) {
+            write->segment.custom_metadata =
+                a->plan.description.segments.items[a->next_index].custom_metadata;
+        }
+        if (r->ops->is_in_place ? is_forgotten(a->remote, &write->segment, known)
+                                : known == NULL || !known->is_recorded) {
             r->pending_count++;
             remote_log_write(a->remote, &write->segment, REMOTE_COPY_STARTED, &write->request);
         }
@@ -294,14 +326,14 @@ static void borrow_segments(struct partition_restore *r)
     }
     if (!log_configuration(r->target.log)->tiered) {
         a->error = ERR_FAIL(&a->text, ERR_STALE, "the topic is no longer tiered");
-    } else if (log_assigned_end(r->target.log) < a->state.end_offset) {
+    } else if (a->replaces_log || log_assigned_end(r->target.log) < a->state.end_offset) {
         log_restart_from_remote(r->target.log, r->status.start_offset, &a->state);
         r->target.log_changed(r->target.replica, false);
     }
-    restore_continue(r, download_segments);
+    restore_continue(r, restore_download_segments);
 }
 
-static void begin_borrowing(struct partition_restore *r)
+void restore_record_segments(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
     ASSERT(a->borrowed_count <= a->plan.description.segments.count);
@@ -341,20 +373,20 @@ static void apply_plan(struct partition_restore *r)
         if (r->status.end_offset != source->end_offset) {
             a->plan.description.open_transactions.count = 0;
         }
-        restore_continue(r, end_transactions);
+        restore_continue(r, r->ops->complete_log);
     } else if (MAX(source->leader_epoch, epochs_last(&a->state.epochs)) >=
                r->topic.first_leader_epoch) {
         a->error = ERR_FAIL(&a->text, ERR_STALE,
                             "the source's leader epoch has overtaken this "
                             "topic's; delete the topic and restore it again");
     } else if (a->borrowed_count > 0) {
-        begin_borrowing(r);
+        restore_record_segments(r);
     } else {
         if (log_assigned_end(log) < source->log_start_offset) {
             log_truncate_fully(log, source->log_start_offset);
             r->target.log_changed(r->target.replica, false);
         }
-        restore_continue(r, download_segments);
+        restore_continue(r, restore_download_segments);
     }
 }
 
@@ -365,13 +397,11 @@ static enum err read_plan(struct partition_restore *r, const struct remote_call 
                                   &a->text);
 }
 
-/* The log can restart only where a segment has stored an intact producer state. On success, the
- * attempt's text names a damaged object that was skipped, if any. */
-static enum err read_tiered_plan(struct partition_restore *r, const struct remote_call *call)
+enum err restore_read_remote_state(struct partition_restore *r, const struct remote_call *call)
 {
     struct restore_attempt *a = &r->attempt;
     const struct backup_partition *source = &a->plan.description;
-    enum err e = read_plan(r, call);
+    enum err e = ERR_NONE;
     int damaged_count = 0;
     for (int32_t i = source->segments.count; e == ERR_NONE && source->is_tiered && i-- > 0;) {
         struct remote_segment segment = describe_borrowed(a, i);
@@ -388,17 +418,23 @@ static enum err read_tiered_plan(struct partition_restore *r, const struct remot
         }
         a->text = text;
         log_remote_state_free(&a->state);
-        e = (e == ERR_CORRUPT || e == ERR_UNSUPPORTED) && damaged_count++ < DAMAGED_STATES_MAX
-                ? ERR_NONE
-                : e;
+        bool is_damaged =
+            e == ERR_CORRUPT || e == ERR_UNSUPPORTED || (e == ERR_NOT_FOUND && r->ops->is_in_place);
+        e = is_damaged && damaged_count++ < DAMAGED_STATES_MAX ? ERR_NONE : e;
     }
     return e;
+}
+
+static enum err read_tiered_plan(struct partition_restore *r, const struct remote_call *call)
+{
+    RETURN_IF_ERROR(read_plan(r, call));
+    return restore_read_remote_state(r, call);
 }
 
 void restore_load_log(struct partition_restore *restore)
 {
     bool is_tiered = log_configuration(restore->target.log)->tiered;
-    if (restore_take_slot(restore, !is_tiered)) {
+    if (restore_take_slot(restore, is_tiered ? RESTORE_SLOT_ATTEMPT : RESTORE_SLOT_DOWNLOAD)) {
         restore_run_job(restore, is_tiered ? read_tiered_plan : read_plan, apply_plan);
     }
 }

@@ -115,7 +115,7 @@ void restore_commit_offsets(struct partition_restore *restore)
     restored_topic *topic = &restore->topic;
     struct restore_attempt *a = &restore->attempt;
     ASSERT(restore->target.partition == 0 && restore->status.is_done);
-    if (!restore_take_slot(restore, false)) {
+    if (!restore_take_slot(restore, RESTORE_SLOT_ATTEMPT)) {
         return;
     }
     a->end_offsets = arena_array(&a->arena, (size_t)topic->partition_count, sizeof(int64_t));

@@ -22,7 +22,7 @@ struct restore_task {
     restore_job *job;
 };
 
-static void free_attempt(struct partition_restore *r)
+void restore_free_attempt(struct partition_restore *r)
 {
     ASSERT(!r->has_job); /* The job uses the attempt. */
     for (int i = 0; r->attempt.writes != NULL && i < TIER_BATCH_SEGMENTS; i++) {
@@ -40,10 +40,13 @@ static void free_attempt(struct partition_restore *r)
     r->attempt = (struct restore_attempt){0};
 }
 
-bool restore_take_slot(struct partition_restore *restore, bool is_download)
+bool restore_take_slot(struct partition_restore *restore, enum restore_slot slot)
 {
     struct tier *tier = restore->tier;
-    int32_t *count = is_download ? &tier->restore_counts.downloads : &tier->restore_counts.attempts;
+    bool is_download = slot == RESTORE_SLOT_DOWNLOAD;
+    int32_t *count = is_download                    ? &tier->restore_counts.downloads
+                     : slot == RESTORE_SLOT_ATTEMPT ? &tier->restore_counts.attempts
+                                                    : &tier->restore_counts.comparisons;
     ASSERT(restore->attempt.slot_count == NULL);
     if (*count >= (is_download ? memory_plan_value(tier->config.settings, PLANNED_RESTORE_DOWNLOADS)
                                : RESTORE_ATTEMPTS_MAX)) {
@@ -187,7 +190,7 @@ static void await_topic(struct partition_restore *r)
 void restore_finish_attempt(struct partition_restore *restore)
 {
     ASSERT(restore->pending_count == 0 && restore->attempt.error == ERR_NONE);
-    free_attempt(restore);
+    restore_free_attempt(restore);
     tier_reset_backoff(&restore->backoff);
     restore_continue(restore, await_topic);
 }
@@ -212,13 +215,29 @@ static void run_restore_step(struct env_timer *timer)
                 "cannot restore %.*s-%d: %s; retrying", r->topic.name.size, r->topic.name.data,
                 r->target.partition, r->attempt.text.text);
         tier_back_off(tier, &r->backoff, r->attempt.text.text);
-        free_attempt(r);
+        restore_free_attempt(r);
         r->step = r->retry_step;
     } else if (r->pending_count == 0 && now_ms >= r->backoff.due_ms) {
         r->step(r);
     }
+    r->ops->supervise(r);
+}
+
+struct partition_restore *restore_new(struct tier *tier, const struct restore_target *target,
+                                      const struct restore_ops *ops, restore_step *first_step)
+{
+    struct partition_restore *r =
+        MEM_NEW(struct partition_restore, .tier = tier, .target = *target, .ops = ops,
+                .retry_step = first_step, .timer.fire = run_restore_step);
+    list_init(&r->offset_entries);
+    restore_continue(r, first_step);
+    return r;
+}
+
+static void supervise_restore(struct partition_restore *r)
+{
     if (report_progress(r) && r->step == count_borrowed && r->status.borrowed_segment_count == 0) {
-        env_timer_cancel(tier->env, timer);
+        env_timer_cancel(r->tier->env, &r->timer);
     }
 }
 
@@ -232,10 +251,11 @@ partition_restore_start(struct tier *tier, const struct restore_target *target, 
         arena_free(&arena);
         return NULL;
     }
-    struct partition_restore *r = mem_alloc(sizeof *r);
-    *r = (struct partition_restore){tier, *target, arena, *topic, .retry_step = restore_load_log};
-    r->timer.fire = run_restore_step;
-    list_init(&r->offset_entries);
+    static const struct restore_ops ops = {restore_append_markers, supervise_restore,
+                                           .is_in_place = false};
+    struct partition_restore *r = restore_new(tier, target, &ops, restore_load_log);
+    r->arena = arena;
+    r->topic = *topic;
     r->status = restores_get_partition(image, &target->topic_id, target->partition, &r->arena);
     /* An unclean election can undo a partition while the others are being restored. */
     *must_load = topic->state != RESTORE_DONE &&
@@ -256,7 +276,7 @@ void partition_restore_stop(struct partition_restore *restore)
     env_timer_cancel(restore->tier->env, &restore->timer);
     controller_request_cancel(&restore->report, restore->tier->env);
     if (!restore->has_job) { /* Otherwise release_restore_task() calls this again. */
-        free_attempt(restore);
+        restore_free_attempt(restore);
         tier_reset_backoff(&restore->backoff);
         arena_free(&restore->arena);
         mem_free(restore);

@@ -55,7 +55,7 @@ static struct backup_location locate_source(const restored_topic *topic, struct 
                                     wire_str_dup(arena, topic->cluster_id), id, partition};
 }
 
-static void cut_description(struct backup_partition *kept, int64_t start, int64_t end)
+void restore_cut_description(struct backup_partition *kept, int64_t start, int64_t end)
 {
     if (end < kept->end_offset) {
         kept->open_transactions.count = 0; /* Their outcomes also cover records that are cut. */
@@ -112,7 +112,7 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
                          (long long)(keeps_after ? found->log_start_offset : end),
                          (long long)(keeps_after ? start : found->end_offset) - 1, plan->omission);
     }
-    cut_description(found, start, end);
+    restore_cut_description(found, start, end);
     plan->next_producer_id =
         found->max_producer_id < RESTORE_PRODUCER_ID_MAX ? found->max_producer_id + 1 : 0;
     return ERR_NONE;

@@ -30,11 +30,22 @@ struct restore_target {
     /* Returns true if min.insync.replicas are in sync, and all of them have the whole log. */
     bool (*is_replicated)(void *replica);
     void (*opened)(void *replica); /* The topic has reached RESTORE_DONE. */
+    /* Returns unclean.leader.election.enable. A store recovery calls only this and log_changed. */
+    bool (*accepts_loss)(void *replica);
 };
 
 /* Does a leader's part of a restore, and later of a take-over, for one leader epoch. Returns NULL
  * if there is none. If it sets *must_load, the replica must not lead before the log is complete. */
 struct partition_restore *
 partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load);
+/* Compares the log of an uncleanly elected leader with the partition's copy in the object store,
+ * and loads what the log lacks (store_recovery.c). The replica must neither lead nor change its log
+ * before that is complete. Returns NULL if remote.backup.election.timeout.ms is 0. `topic` is
+ * copied. */
+struct partition_restore *store_recovery_start(struct tier *tier, const char *topic,
+                                               const struct restore_target *target);
+/* Appends the markers that the loaded transactions lack, unless another replica has extended the
+ * log since it was complete, and frees `restore`. Call it just before the leader epoch begins. */
+void store_recovery_finish(struct partition_restore *restore);
 /* Ends all use of the replica and its log. Accepts NULL. */
 void partition_restore_stop(struct partition_restore *restore);

@@ -26,6 +26,7 @@ struct restore_attempt {
     struct remote_log *remote;
     struct borrowed_write *writes; /* NULL, or TIER_BATCH_SEGMENTS of them. */
     struct log_remote_state state; /* At the end of the borrowed segments. */
+    bool replaces_log;             /* The log restarts there even if it is longer. */
     struct object_scan scan;
     struct slice batches; /* The intact ones of the last downloaded block. */
     bool found_damage;    /* In that block. `text` explains it, and on_gap accepts it. */
@@ -44,7 +45,19 @@ struct borrowed_write {
 typedef void restore_step(struct partition_restore *restore);
 typedef enum err restore_job(struct partition_restore *restore, const struct remote_call *call);
 
+/* The differences between the restore of a new topic and a store recovery. */
+struct restore_ops {
+    restore_step *complete_log; /* The step after the last download. */
+    restore_step *supervise; /* Runs at every poll, also during a job. It may free the restore. */
+    bool is_in_place;        /* The source is the partition itself, so nothing is borrowed. */
+};
+
+/* Each kind has its own limit, so that long attempts do not delay short ones. */
+enum restore_slot { RESTORE_SLOT_COMPARISON, RESTORE_SLOT_ATTEMPT, RESTORE_SLOT_DOWNLOAD };
+
 struct partition_restore {
+    const struct restore_ops *ops;
+    struct store_recovery *recovery; /* In `arena`. NULL unless ops->is_in_place. */
     struct tier *tier;
     struct restore_target target;
     struct arena arena;
@@ -73,16 +86,37 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
 enum err restore_read_cluster(const struct remote_call *call, const restored_topic *topic,
                               struct backup_cluster *cluster, struct arena *arena,
                               struct err_text *text);
+/* Keeps the segments that end within the offsets (start, end]. Does not block. */
+void restore_cut_description(struct backup_partition *kept, int64_t start, int64_t end);
 
 /* partition.c */
+/* Every attempt begins with `first_step`. Free the result with partition_restore_stop(). */
+struct partition_restore *restore_new(struct tier *tier, const struct restore_target *target,
+                                      const struct restore_ops *ops, restore_step *first_step);
+restore_step restore_free_attempt; /* No job may be running. */
 void restore_continue(struct partition_restore *restore, restore_step *step);
 /* Ends one pending operation. Unless `failure` is NULL, the attempt then fails. */
 void restore_end_operation(struct partition_restore *restore, const char *failure);
 void restore_run_job(struct partition_restore *restore, restore_job *job, restore_step *then);
-/* Returns true if an attempt may begin. Long downloads have slots of their own. */
-bool restore_take_slot(struct partition_restore *restore, bool is_download);
+/* Returns true if an attempt may begin. */
+bool restore_take_slot(struct partition_restore *restore, enum restore_slot slot);
 /* Frees a successful attempt, and waits for the other replicas and partitions. */
 void restore_finish_attempt(struct partition_restore *restore);
 
-restore_step restore_load_log;       /* load.c */
+/* load.c */
+restore_step restore_load_log;
+/* Records the first borrowed_count segments, restarts the log after them, and downloads the rest.
+ */
+restore_step restore_record_segments;
+restore_step restore_download_segments;
+restore_step restore_append_markers;
+/* Sets borrowed_count and `state` for the last segment that has stored an intact producer state. On
+ * success, the attempt's text names a damaged object that was skipped, if any. */
+restore_job restore_read_remote_state;
+bool restore_has_pending_writes(const struct log *log);
+/* Appends a marker for each open transaction, which aborts it unless `source` knows of a commit.
+ * Returns the errors of log_append_as_follower(). */
+enum err restore_end_transactions(const struct partition_restore *restore,
+                                  const struct backup_partition *source, struct err_text *text);
+
 restore_step restore_commit_offsets; /* offsets.c */

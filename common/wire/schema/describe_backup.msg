@@ -57,6 +57,8 @@ response describe_backup_response versions 0 flexible 0- key 20005
     borrowed_segment_count int32 0-  # Those that the source itself borrows from another topic.
     open_transaction_count int32 0-  # Those without an outcome, which a restore aborts.
     problem_count int32 0-  # Including those that are not listed.
+    leader_epoch int32 0- tag 20 0- default -1  # In which the description was written.
+    last_epoch int32 0- tag 21 0- default -1  # The leader epoch of the last record.
   groups []group 0-
     group_id string 0-
     offsets []offset 0-

@@ -4,7 +4,8 @@
  *
  * Happy path: the live replicas report their logs, and the most complete one is chosen. barnabasd's
  * controller makes the same choice, but Apache Kafka and Barnabas 0.9.0 elect the first live
- * replica. So the chosen replica is the first in the assignment while the election lasts.
+ * replica. So the chosen replica is the first in the assignment while the election lasts. If the
+ * object store has a better copy, the elected broker loads it (broker/tier/plan/comparison.c).
  *
  * Failure modes: a partition is skipped if its logs cannot be compared or the choice cannot be
  * enforced. If the controller elects another replica, the outcome says so and counts that loss. */
@@ -14,22 +15,31 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"
+#include "console/cluster/stored_copies.h"
+#include "console/model/clock.h"
 
 /* Brokers that have this setting also report their logs to the controller. */
 #define SET_ASIDE_CONFIG "log.set.aside.retention.ms"
+/* A broker loads records from the object store if it has this setting, and it is not 0. */
+#define STORE_WAIT_CONFIG "remote.backup.election.timeout.ms"
 
-enum { BATCH_ROWS = 1000, OPENING_WAIT_MS = 10000 };
+enum { BATCH_ROWS = 1000, OPENING_WAIT_MS = 10000, STORE_READ_MS = 10000 };
 
 struct survey {
     struct partition_logs *partitions;
     int count;
-    int plain_brokers; /* The live brokers that are not known to have SET_ASIDE_CONFIG. */
+    int plain_brokers;        /* The live brokers that are not known to have SET_ASIDE_CONFIG. */
+    int32_t *loading_brokers; /* See STORE_WAIT_CONFIG. */
+    int loading_count;
+    bool lacks_logs; /* This query has read only the object store. */
 };
 
 /* The `data` of a row. */
 struct election {
     struct partition_logs logs;
     int32_t chosen;
+    const struct stored_copy *better_copy; /* NULL unless the store is ahead of the chosen log. */
+    bool loads_copy;
 };
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
@@ -58,26 +68,65 @@ static bool is_selected(const struct action_spec *spec, const struct model_parti
            (spec->topic[0] == '\0' || strcmp(spec->topic, p->topic->name) == 0);
 }
 
-static void read_config(struct action_query *q, const void *body, UNUSED void *item)
+static void read_config(struct action_query *q, const void *body, void *broker)
 {
     const struct describe_configs_response *r = body;
     struct survey *survey = q->data;
-    survey->plain_brokers -= r->results.count == 1 && r->results.items[0].configs.count == 1 &&
-                             r->results.items[0].configs.items[0].value.size > 0;
+    if (r->results.count != 1) {
+        return;
+    }
+    const struct describe_configs_response_result *result = r->results.items;
+    survey->plain_brokers -= ARRAY_ANY(c, result->configs.items, result->configs.count,
+                                       wire_str_is(c->name, SET_ASIDE_CONFIG) && c->value.size > 0);
+    if (ARRAY_ANY(c, result->configs.items, result->configs.count,
+                  wire_str_is(c->name, STORE_WAIT_CONFIG) && c->value.size > 0 &&
+                      !wire_str_is(c->value, "0"))) {
+        survey->loading_brokers[survey->loading_count++] = *(const int32_t *)broker;
+    }
 }
 
 static void request_config(struct action_query *q, int32_t broker)
 {
     struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
-    struct wire_str key = wire_str(SET_ASIDE_CONFIG);
+    struct wire_str keys[] = {wire_str(SET_ASIDE_CONFIG), wire_str(STORE_WAIT_CONFIG)};
     struct describe_configs_request_resource resource = {
         .resource_type = CONFIG_RESOURCE_BROKER,
         .resource_name = wire_str(arena_printf(&q->arena, "%d", (int)broker)),
-        .configuration_keys = {.items = arena_dup(&q->arena, &key, sizeof key), .count = 1}};
+        .configuration_keys = {arena_dup(&q->arena, keys, sizeof keys), ARRAY_LENGTH(keys)}};
     body->resources.items = arena_dup(&q->arena, &resource, sizeof resource);
     body->resources.count = 1;
     action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body,
-                      read_config, NULL);
+                      read_config, arena_dup(&q->arena, &broker, sizeof broker));
+}
+
+static void read_store(struct action_query *q, const void *response, void *item)
+{
+    struct stored_copies *c = item;
+    if (response == NULL ||
+        (stored_copies_advance(c, response) && clock_ms() - q->started_ms < STORE_READ_MS)) {
+        /* The request can outlive the action, which owns the list. */
+        struct describe_backup_request *body = arena_dup(&q->arena, &c->request, sizeof *body);
+        body->cluster_id = wire_str(wire_str_dup(&q->arena, body->cluster_id));
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_store, c);
+    }
+}
+
+/* The copy of an offline partition does not change, so it is read once, into spec->data. That takes
+ * a query of its own, because a store that fails must not prevent the election. */
+static void query_store(struct action_query *q, const struct model *m)
+{
+    struct action_spec *spec = &q->action->spec;
+    struct stored_copies *copies = stored_copies_new(m, &spec->arena);
+    spec->data = copies;
+    FOR_EACH_PARTITION(p, m) {
+        if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
+            stored_copies_add(copies, p);
+        }
+    }
+    q->is_optional = true;
+    if (copies->count > 0) {
+        read_store(q, NULL, copies);
+    }
 }
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
@@ -87,6 +136,12 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     if (q->action->sent_count > 0 || offline <= 0) {
         return;
     }
+    if (spec->data == NULL) {
+        survey->lacks_logs = true;
+        query_store(q, m);
+        return;
+    }
+    survey->loading_brokers = arena_array(&q->arena, (size_t)m->broker_count + 1, sizeof(int32_t));
     survey->partitions = arena_array(&q->arena, (size_t)offline, sizeof *survey->partitions);
     FOR_EACH_PARTITION(p, m) {
         if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
@@ -190,10 +245,59 @@ static const char *choose_leader(struct action_plan *plan, const struct action_s
     return NULL;
 }
 
+static void compare_with_store(struct election *e, const struct action_spec *spec,
+                               const struct action_row *row)
+{
+    const struct survey *survey = spec->queried;
+    const struct stored_copy *copy = stored_copies_find(spec->data, row->topic, row->partition);
+    const struct replica_log *log = replica_logs_find(&e->logs, row->after);
+    if (copy == NULL || log == NULL ||
+        (copy->leader_epoch >= 0 && log->last_epoch > copy->leader_epoch)) {
+        return;
+    }
+    if (copy->end_offset > MAX(log->end_offset, 0) ||
+        (log->last_epoch >= 0 && copy->last_epoch > log->last_epoch)) {
+        e->better_copy = copy;
+        e->loads_copy = ARRAY_CONTAINS(survey->loading_brokers, survey->loading_count, log->broker);
+    }
+}
+
+static int count_loads(const struct action_plan *plan)
+{
+    int count = 0;
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        count += ((const struct election *)row->data)->loads_copy;
+    }
+    return count;
+}
+
+static void describe_store(struct action_plan *plan, const struct action_spec *spec)
+{
+    const struct survey *survey = spec->queried;
+    const struct stored_copies *copies = spec->data;
+    int loads = count_loads(plan);
+    if (loads > 0) {
+        PLAN_DETAIL(plan, "backup",
+                    "the object store has the best copy of %s partition%s; a new "
+                    "leader loads it before it serves",
+                    TEXT_COUNT(loads), text_plural(loads));
+    }
+    if (survey->plain_brokers == 0 && copies->read_count < copies->count) {
+        PLAN_DETAIL(plan, "backup", "not compared for %s of the partitions: %s",
+                    TEXT_COUNT(copies->count - copies->read_count),
+                    copies->error.text[0] != '\0' ? TEXT_SAFE(copies->error.text)
+                                                  : "the object store has not answered in time");
+    }
+}
+
 static int64_t count_discarded(const struct action_row *row)
 {
     const struct election *e = row->data;
     const struct replica_log *leader = replica_logs_find(&e->logs, row->after);
+    if (e->loads_copy) {
+        struct replica_log stored = {.end_offset = e->better_copy->end_offset, .last_epoch = -1};
+        return replica_logs_count_discarded(&e->logs, &stored);
+    }
     return leader == NULL ? 0 : replica_logs_count_discarded(&e->logs, leader);
 }
 
@@ -211,8 +315,8 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
         for (int k = 0; k < e->logs.count && row->skip_reason == NULL; k++) {
             const struct replica_log *log = &e->logs.logs[k];
             if (log->broker == row->after) {
-                end_offset = log->end_offset;
-                elects_offline_log |= log->error == KAFKA_KAFKA_STORAGE_ERROR;
+                end_offset = e->loads_copy ? e->better_copy->end_offset : log->end_offset;
+                elects_offline_log |= log->error == KAFKA_KAFKA_STORAGE_ERROR && !e->loads_copy;
             } else if (log->end_offset < 0 && unread.count < ACTION_MAX_REPLICAS &&
                        !action_brokers_contain(unread, log->broker)) {
                 ids[unread.count++] = log->broker;
@@ -221,6 +325,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
     }
     text_add(out, "%s%s record%s on live replicas", discarded > 0 ? "at least " : "",
              TEXT_COUNT(discarded), text_plural(discarded));
+    text_add(out, "%s", count_loads(plan) > 0 ? ", and any that were not backed up" : "");
     if (elects_offline_log) {
         text_add(out,
                  ", and all in the new leader's offline log, whose disk may only be unmounted");
@@ -242,6 +347,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 {
     const struct survey *survey = spec->queried;
     plan->rows = arena_array(&plan->arena, (size_t)survey->count + 1, sizeof *plan->rows);
+    plan->pending = survey->lacks_logs;
     FOR_EACH(logs, survey->partitions, survey->count) {
         const struct model_partition *p = model_find_partition(m, logs->topic, logs->partition);
         if (!is_current(logs, m, p) ||
@@ -259,6 +365,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
         row->detail = describe_logs(plan, logs);
         row->skip_reason = choose_leader(plan, spec, m, p, row);
         e->chosen = (int32_t)row->after;
+        compare_with_store(e, spec, row);
         plan->change_count += row->skip_reason == NULL;
     }
 }
@@ -296,6 +403,7 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     } else {
         PLAN_DETAIL(plan, "partitions", "%s offline, %s to elect", TEXT_COUNT(plan->row_count),
                     TEXT_COUNT(plan->change_count));
+        describe_store(plan, spec);
         describe_loss(plan, action_add_detail(plan, "at risk"));
         text_add(plan->notice, "If possible, start the last in-sync replica instead. %s",
                  survey->plain_brokers == 0
@@ -318,6 +426,14 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
         text_add(out, ", losing %s", TEXT_COUNT(count_discarded(row)));
     }
     text_add(out, " (%s)", row->detail);
+    const struct election *e = row->data;
+    if (e->better_copy != NULL) {
+        text_add(
+            out, "; the store has records %s%s", stored_copies_format(e->better_copy, TEXT_BUFFER),
+            e->loads_copy
+                ? ""
+                : ", which this broker will not load; save them with `backup restore --as` first");
+    }
 }
 
 static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
@@ -351,6 +467,9 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
                  TEXT_SAFE(row->topic), (int)row->partition);
     } else {
         text_add(headline, "Elected: %s leaders.", TEXT_COUNT(a->plan.change_count));
+    }
+    if (count_loads(&a->plan) > 0) {
+        text_add(headline, " Clients are served once the stored records are loaded.");
     }
 }
 
@@ -387,7 +506,7 @@ ACTION_KIND(action_unclean) = {
     .resolve = resolve,
     .query = query,
     .is_fresh = action_reassignments_fresh,
-    .extra_timeout_ms = OPENING_WAIT_MS,
+    .extra_timeout_ms = OPENING_WAIT_MS + STORE_READ_MS + ADMIN_CLIENT_TIMEOUT_MS,
     .plan = plan_unclean,
     .row = format_row,
     .confirm_hint = "y: elect",

@@ -1,0 +1,315 @@
+/* An uncleanly elected leader loads what only the object store has. Brokers 1 and 2 host topic "t".
+ * tests/integration/test_store_recovery.py replaces whole disks. */
+#include "broker/log/cleaner/removal.h"
+#include "broker/replica/replica_internal.h"
+#include "common/wire/messages/produce.h"
+#include "tests/broker/tiered_fixture.h"
+#include "tests/broker/transaction_fixture.h"
+
+enum { OLD = 5, STORED = 15, BACKUP_MS = 5000, TIMEOUT_MS = 10000 };
+#define LAST_SEGMENT "/00000000000000000010-"
+
+static struct txn_fixture f;
+static struct three_brokers *t;
+
+static void configure(const char *name, const char *value)
+{
+    brokers_set_topic_config(t, "t", name, value);
+}
+
+static int start_cluster(void **state UNUSED)
+{
+    t = tiered_brokers_new(1, THREE_BROKERS,
+                           (const char *[]){"remote.backup.target.min.ms=1",
+                                            "log.cleaner.backoff.ms=200",
+                                            "log.cleaner.replica.timeout.ms=0", NULL});
+    f = (struct txn_fixture){.cluster = t, .timeout_ms = 600000};
+    brokers_create_topic(t, "t");
+    brokers_set_min_isr(t, "t", "1");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    configure("remote.backup.target.ms", "2000");
+    brokers_run(t, 3000);
+    return 0;
+}
+
+static int end_cluster(void **state UNUSED)
+{
+    three_brokers_free(t);
+    arena_free(&f.arena);
+    return 0;
+}
+
+static void back_up(int count)
+{
+    brokers_produce(t, "t", count);
+    brokers_run(t, BACKUP_MS);
+}
+
+/* A NULL value gives a tombstone. */
+static void back_up_key(const char *key, const char *value)
+{
+    struct produce_request *request = new_produce_request(&f.arena, -1, 1);
+    struct batch_builder builder;
+    LOCAL_BYTES(batch);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(brokers_replica(t, 1, "t")->manager->env),
+                      (struct wire_bytes){(const uint8_t *)key, wire_str(key).size},
+                      (struct wire_bytes){(const uint8_t *)value, wire_str(value).size}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    request->topic_data.items->partition_data.items->records.data = batch.data;
+    request->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
+    assert_int_equal(produce_error(call_leader(&f, "t", WIRE_PRODUCE, 9, request)), KAFKA_NONE);
+    batch_builder_free(&builder);
+    brokers_run(t, BACKUP_MS);
+}
+
+static void stop_follower(void)
+{
+    brokers_stop(t, 2);
+    brokers_await_isr(t, 1, "t", 1);
+    brokers_run(t, 1000);
+}
+
+static void fall_behind(void)
+{
+    back_up(OLD);
+    stop_follower();
+    back_up(5);
+    back_up(5);
+}
+
+/* Kills the leader, and elects the stopped replica. */
+static void elect(int32_t id, struct sim_store_fault fault)
+{
+    brokers_kill(t, 3 - id);
+    brokers_start(t, id);
+    brokers_await_leader(t, id, "t", false);
+    sim_store_set_fault(t->sim, fault);
+    assert_int_equal(brokers_elect_unclean(t, 3, "t"), KAFKA_NONE);
+    brokers_await_leader(t, id, "t", true);
+    brokers_run(t, BACKUP_MS);
+}
+
+static const struct sim_store_fault NO_FAULT;
+static const struct sim_store_fault HANG = {.op_mask = SIM_STORE_ANY_OP, .hangs = true};
+static const struct sim_store_fault LATE_FAILURE = {
+    .op_mask = 1U << SIM_STORE_GET, .key_part = LAST_SEGMENT, .error = ERR_UNREACHABLE};
+
+static struct log *log_of(int32_t id)
+{
+    return brokers_replica(t, id, "t")->log;
+}
+
+static void a_stale_log_is_extended(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, NO_FAULT);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+    brokers_start(t, 1);
+    brokers_await_isr(t, 1, "t", 2);
+}
+
+static void a_tiered_log_restarts_after_the_remote_segments(void **state UNUSED)
+{
+    configure("remote.storage.enable", "true");
+    fall_behind();
+    elect(2, NO_FAULT);
+    assert_int_equal(log_local_start(log_of(2)), STORED);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+}
+
+static void a_tiered_segment_without_indexes_is_downloaded(void **state UNUSED)
+{
+    configure("remote.storage.enable", "true");
+    fall_behind();
+    struct bytes *indexes = sim_store_peek(t->sim, tiered_find_object(t, LAST_SEGMENT, ".indexes"));
+    memset(indexes->data, 0xff, indexes->size);
+    elect(2, NO_FAULT);
+    assert_int_equal(log_local_start(log_of(2)), 10);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+}
+
+static void deleted_records_do_not_return(void **state UNUSED)
+{
+    fall_behind();
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &(int64_t){7}), KAFKA_NONE);
+    brokers_run(t, BACKUP_MS);
+    elect(2, NO_FAULT);
+    assert_int_equal(log_start(log_of(2)), 7);
+    assert_int_equal(brokers_read(t, 2, "t", 7), STORED - 7);
+}
+
+static void compact_at_once(void)
+{
+    configure("cleanup.policy", "compact");
+    configure("min.cleanable.dirty.ratio", "0");
+    configure("delete.retention.ms", "0");
+}
+
+static void a_deleted_key_does_not_return(void **state UNUSED)
+{
+    compact_at_once();
+    back_up_key("deleted", "1");
+    stop_follower();
+    back_up_key("deleted", NULL);
+    back_up_key("a", "1");
+    back_up_key("b", "1");
+    assert_int_equal(brokers_read(t, 1, "t", 0), 2);
+    elect(2, NO_FAULT);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 2);
+    assert_true(log_removed_offset(log_of(2)) > 1); /* Another stale replica must copy again. */
+}
+
+static void damage_in_every_compacted_replica_is_repaired(void **state UNUSED)
+{
+    compact_at_once();
+    back_up_key("a", "1");
+    back_up_key("b", "1");
+    back_up_key("b", "2");
+    for (int32_t id = 1; id <= 2; id++) {
+        char path[128];
+        assert_true(brokers_segment(t, id, "t", path, sizeof path));
+        assert_true(sim_disk_flip(brokers_get(t, id)->node, path, BATCH_HEADER_BYTES + 3, 0x40));
+    }
+    brokers_cycle_power(t);
+    brokers_await_isr(t, 1, "t", 2);
+    (void)brokers_read(t, brokers_leader(t, "t"), "t", 0);
+    brokers_run(t, BACKUP_MS);
+    assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), 2);
+}
+
+static void count_discarded(void *ctx, const char *path, const uint8_t *data UNUSED, size_t size)
+{
+    *(size_t *)ctx +=
+        strstr(path, "/t-0/") != NULL && strstr(path, ".discarded") != NULL ? size : 0;
+}
+
+static void the_wait_is_bounded_and_a_diverged_tail_is_set_aside(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, HANG);
+    assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), OLD);
+    tiered_set_outage(t, false);
+    back_up(2);
+    brokers_run(t, BACKUP_MS);
+    elect(1, NO_FAULT);
+    assert_int_equal(brokers_read(t, 1, "t", 0), OLD + 2);
+    size_t discarded_bytes = 0;
+    sim_disk_walk(brokers_get(t, 1)->node, "/data", count_discarded, &discarded_bytes);
+    assert_true(discarded_bytes > 0);
+}
+
+static void a_load_survives_a_failing_store_and_a_crash(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, LATE_FAILURE);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_int_equal(log_end(log_of(2)), 10);
+    assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    brokers_kill(t, 2);
+    tiered_set_outage(t, false);
+    brokers_start(t, 2);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+}
+
+static void an_operator_can_give_up_a_load(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, LATE_FAILURE);
+    configure("unclean.leader.election.enable", "true");
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 10);
+}
+
+static void a_load_ends_at_the_first_needed_object_that_is_missing(void **state UNUSED)
+{
+    fall_behind();
+    sim_store_remove(
+        t->sim, arena_strdup(&f.arena, tiered_find_object(t, "/00000000000000000000-", ".log")));
+    sim_store_remove(t->sim, arena_strdup(&f.arena, tiered_find_object(t, LAST_SEGMENT, ".log")));
+    elect(2, NO_FAULT);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 10);
+}
+
+static void lose_marker(bool commits)
+{
+    configure("remote.backup.target.ms", "3600000");
+    brokers_create_topic(t, "__transaction_state");
+    stop_follower();
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    log_roll(log_of(1));
+    assert_int_equal(end_txn(&f, 3, 0, commits), KAFKA_NONE);
+    brokers_run(t, BACKUP_MS);
+    elect(2, NO_FAULT);
+    assert_int_equal(list_committed(&f, -1), 2);
+    assert_int_equal(log_each_aborted_txn(log_of(2), 0, 2, NULL, NULL), !commits);
+}
+
+static void a_lost_commit_marker_is_replaced(void **state UNUSED)
+{
+    lose_marker(true);
+}
+
+static void a_lost_abort_marker_is_replaced(void **state UNUSED)
+{
+    lose_marker(false);
+}
+
+static void a_clean_election_does_not_wait(void **state UNUSED)
+{
+    back_up(OLD);
+    sim_store_set_fault(t->sim, HANG);
+    int32_t next = 3 - brokers_leader(t, "t");
+    brokers_stop(t, 3 - next);
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_produce_at(t, next, "t"), KAFKA_NONE);
+}
+
+static void a_sole_replica_waits_only_once(void **state UNUSED)
+{
+    char path[128];
+    brokers_reassign(t, "t", (int32_t[]){2}, 1);
+    brokers_run(t, 3000);
+    back_up(OLD);
+    assert_true(brokers_segment(t, 2, "t", path, sizeof path));
+    brokers_stop(t, 2);
+    brokers_empty_partition(t, 2, path);
+    brokers_start(t, 2);
+    configure("unclean.leader.election.enable", "true");
+    (void)brokers_elect_unclean(t, 3, "t");
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), OLD);
+    brokers_stop(t, 2);
+    sim_store_set_fault(t->sim, HANG);
+    brokers_start(t, 2);
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NONE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_stale_log_is_extended),
+        TEST(a_tiered_log_restarts_after_the_remote_segments),
+        TEST(a_tiered_segment_without_indexes_is_downloaded),
+        TEST(deleted_records_do_not_return),
+        TEST(a_deleted_key_does_not_return),
+        TEST(damage_in_every_compacted_replica_is_repaired),
+        TEST(the_wait_is_bounded_and_a_diverged_tail_is_set_aside),
+        TEST(a_load_survives_a_failing_store_and_a_crash),
+        TEST(an_operator_can_give_up_a_load),
+        TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
+        TEST(a_lost_commit_marker_is_replaced),
+        TEST(a_lost_abort_marker_is_replaced),
+        TEST(a_clean_election_does_not_wait),
+        TEST(a_sole_replica_waits_only_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
