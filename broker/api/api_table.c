@@ -222,6 +222,8 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_LIST_BLOCKED_PRINCIPALS, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(DESCRIBE)}},
+    {WIRE_PURGE_BACKUP, API_FORWARDED, API_SERIAL, api_controller_call,
+     {CLUSTER(ALTER, .audit = true)}},
 };
 /* clang-format on */
 

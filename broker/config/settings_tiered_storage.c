@@ -28,6 +28,11 @@ const struct setting_def table_remote[] = {
            "Specifies how long the leader of a tiered or backed-up partition waits for the object "
            "store after an unclean election, to load the records that its log lacks. A value of 0 "
            "disables the comparison."),
+    NUMBER("remote.backup.history.ms", LONG, NULL, 0, INT64_MAX / 4, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "Specifies how long the recovery points of topics with a backup target are kept. The "
+           "default is 7 days, but 0, which keeps only the newest point, in a cluster that was "
+           "created by Apache Kafka or by Barnabas 0.10.0 or earlier."),
     NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "
@@ -35,6 +40,10 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.backup.target.min.ms", INT, "300000", 1, INT32_MAX, "ms", IMPLEMENTED,
            OURS | HIDDEN,
            "The lowest remote.backup.target.ms of a topic. This setting is intended for tests."),
+    NUMBER("remote.backup.target.ms", LONG, "-1", -1, INT32_MAX, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "The backup target of the topics that have none of their own, at least 300000. A value "
+           "of -1 sets no target. All brokers and controllers must have the same value."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),

@@ -84,6 +84,12 @@ const struct setting_def table_topic[] = {
     TEXT(
         "preallocate", BOOL, "false", IGNORED, 0,
         "Controls whether the broker preallocates the file of a new log segment at its full size."),
+    NUMBER(
+        "remote.backup.history.ms", LONG, NULL, 0, INT64_MAX / 4, "ms", IMPLEMENTED,
+        OURS | UNLISTED,
+        "Specifies how long a recovery point is kept after it is replaced, or after the topic is "
+        "deleted. It applies if the topic has a backup target. A value of 0 keeps only the "
+        "newest point. The cluster's setting of the same name is the default."),
     NUMBER("remote.backup.target.ms", LONG, "-1", -1, INT32_MAX, "ms", IMPLEMENTED, OURS | UNLISTED,
            "The time within which an acknowledged record should be restorable from remote storage, "
            "at least 300000. The topic need not be tiered. A value of -1 sets no target. Internal "

@@ -116,6 +116,9 @@ enum err tiered_topic_config_check_change(const struct topic_settings *before,
 
 enum err tiered_topic_config_check_defaults(const struct broker_settings *bs, struct err_text *text)
 {
+    struct topic_settings target = {.backup_target_ms =
+                                        settings_long(bs->values, "remote.backup.target.ms")};
+    RETURN_IF_ERROR(tiered_topic_config_check(bs, &target, text));
     if (!is_system_enabled(bs)) {
         return ERR_NONE;
     }

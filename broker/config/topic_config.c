@@ -35,6 +35,8 @@ static const struct {
     {"min.compaction.lag.ms", {{"log.cleaner.min.compaction.lag.ms", 1}}},
     {"min.insync.replicas", {{"min.insync.replicas", 1}}},
     {"preallocate", {{"log.preallocate", 1}}},
+    {"remote.backup.history.ms", {{"remote.backup.history.ms", 1}}},
+    {"remote.backup.target.ms", {{"remote.backup.target.ms", 1}}},
     {"remote.copy.lag.bytes", {{"log.remote.copy.lag.bytes", 1}}},
     {"remote.copy.lag.ms", {{"log.remote.copy.lag.ms", 1}}},
     {"retention.bytes", {{"log.retention.bytes", 1}}},

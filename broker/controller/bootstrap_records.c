@@ -49,6 +49,8 @@ void bootstrap_records(struct controller *controller, struct record_list *record
             record_list_add_framed(records, entry->record);
         }
     }
+    stored_table_put_number(records, controller->image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY,
+                            0);
     stored_table_put(records, controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      &(struct stored_fact){.id = controller->config.incarnation_id});
     WIRE_MESSAGE(end_transaction_record, end);

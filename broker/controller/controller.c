@@ -124,6 +124,7 @@ void controller_free(struct controller *controller)
     }
     mem_free((void *)controller->discarded);
     mem_free(controller->reports);
+    mem_free(controller->restore_sources.items);
     mem_free(controller);
 }
 

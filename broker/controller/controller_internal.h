@@ -14,6 +14,7 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/controller/evidence.h"
 #include "broker/env/audit.h"
+#include "broker/metadata/backups.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "broker/metadata/record_serde.h"
@@ -136,7 +137,8 @@ struct controller {
     struct healing *healing;   /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
-    struct env_timer purge_timer; /* See deleted_topics.h. */
+    struct env_timer purge_timer;           /* See deleted_topics.h. */
+    struct restore_sources restore_sources; /* A cache; update it before each use. */
     struct row_review row_review;
     struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */

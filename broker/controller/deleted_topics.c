@@ -14,6 +14,7 @@
  * - The tables fill up. The principals that hold the most lose their oldest topics. */
 #include "broker/controller/deleted_topics.h"
 
+#include "broker/controller/backup_rows.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/held_topics.h"
@@ -27,6 +28,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/partition_record.h"
 #include "common/wire/messages/remove_topic_record.h"
+#include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/topic_record.h"
 
 enum {
@@ -142,6 +144,31 @@ static struct held_topic_state_partition save_partition(const struct image *imag
     return saved;
 }
 
+/* Each topic that the request has yet to delete needs up to two records of the same batch. */
+static int64_t count_records_left(const struct hold_budget *budget,
+                                  const struct record_list *records)
+{
+    return (int64_t)2 * (CONTROLLER_RECORDS_PER_CALL_MAX - budget->remaining) -
+           (int64_t)records->count - 1;
+}
+
+/* Returns false if the topic has recovery points to keep, but there is no room for their row. */
+static bool keep_backup(const struct controller *controller, const struct image_topic *topic,
+                        struct hold_budget *budget, struct record_list *records)
+{
+    if (backup_rows_history_ms(controller, topic) == 0) {
+        return true;
+    }
+    if (budget->backups >= stored_table_room(controller->image, STORED_DELETED_BACKUPS) ||
+        count_records_left(budget, records) < 0 ||
+        records->out.bytes.size >= HOLD_BATCH_BYTES_MAX) {
+        return false;
+    }
+    budget->backups++;
+    backup_rows_keep_deleted(controller, topic, records);
+    return true;
+}
+
 static bool hold_topic(struct controller *controller, const struct api_call *call,
                        const struct image_topic *topic, struct hold_budget *budget,
                        struct record_list *records)
@@ -165,7 +192,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
         state.configs.items[i].value = wire_str(configs->items[i].value);
     }
     held.has_remote_data = image_configs_value(configs, "remote.storage.enable") != NULL ||
-                           image_configs_value(configs, "remote.backup.target.ms") != NULL;
+                           backup_rows_has_target(controller, topic);
     ITEMS_NEW(&arena, state.partitions, topic->partition_count);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         state.partitions.items[i] = save_partition(image, topic->partitions[i], &arena);
@@ -173,8 +200,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
     }
     task_count_items(controller, topic->partition_count);
     held.lost_partition_count = count_lost(image, &state);
-    int64_t records_left = (int64_t)2 * (CONTROLLER_RECORDS_PER_CALL_MAX - budget->remaining) -
-                           (int64_t)records->count - 1;
+    int64_t records_left = count_records_left(budget, records);
     int64_t parts_left = (int64_t)(stored_table_room(image, STORED_HELD_PARTS) - budget->parts);
     bool is_held =
         budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
@@ -196,11 +222,13 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     if (held_topic_was_undeleted(controller->image, &topic->id)) {
         stored_table_delete(records, STORED_UNDELETED, UUID_TEXT(&topic->id));
     }
+    bool has_kept_backup = keep_backup(controller, topic, budget, records);
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
-    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s", topic->name,
+    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s%s", topic->name,
                      (int)topic->partition_count,
-                     is_held != should_hold ? "; too many were deleted at once to hold it" : "");
+                     is_held != should_hold ? "; too many were deleted at once to hold it" : "",
+                     has_kept_backup ? "" : "; too many were deleted to keep its recovery points");
     return is_held;
 }
 
@@ -267,6 +295,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
                                 : "too many deleted topics are held");
         }
     }
+    backup_rows_prune(controller, &records);
     restores_prune(controller, &records);
     if (records.count > 0) {
         (void)controller_append(controller, &records, false); /* A failure is logged. */
@@ -292,7 +321,9 @@ void deleted_topics_review(struct controller *controller)
         purge_topics(controller, true);
     }
     size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS) +
-                   stored_table_count(controller->image, STORED_RESTORES);
+                   stored_table_count(controller->image, STORED_RESTORES) +
+                   stored_table_count(controller->image, STORED_DELETED_BACKUPS) +
+                   stored_table_count(controller->image, STORED_BACKUP_PURGES);
     if (count > 0 && !env_timer_armed(&controller->purge_timer)) {
         /* A check reads every row, so the interval grows with their number. */
         controller->purge_timer.fire = on_purge_timer;
@@ -344,18 +375,48 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
 
 DEFINE_REJECT(list_deleted_topics)
 
+static void list_deleted_backups(struct controller *controller, struct api_call *call,
+                                 const char *name)
+{
+    const struct image *image = controller->image;
+    struct list_deleted_topics_response *response = call->response;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+        struct stored_deleted_backup backup;
+        if (!held_topic_exists(image, &row->parts.topic_id) &&
+            stored_row_read(row, call->arena, &backup) &&
+            (name == NULL || wire_str_is(backup.name, name))) {
+            response->topics.items[response->topics.count++] =
+                (struct list_deleted_topics_response_topic){backup.name, row->parts.topic_id,
+                                                            backup.partition_count,
+                                                            .deleted_ms = backup.deleted_ms};
+        }
+    }
+    backups_index_sources(&controller->restore_sources, image);
+    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
+        int64_t expires_ms =
+            stored_table_number(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id));
+        topic->backup_expires_ms = MAX(expires_ms, 0);
+        topic->borrowers = wire_str(
+            backup_rows_name_borrowers(&controller->restore_sources, image, &topic->topic_id,
+                                       topic->partition_count, call->arena));
+    }
+}
+
 void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records UNUSED)
 {
     const struct list_deleted_topics_request *request = call->request;
     struct list_deleted_topics_response *response = call->response;
     const char *name = wire_str_dup(call->arena, request->name);
-    response->retention_ms = hold_time_ms(
-        controller, name != NULL ? image_topic_by_name(controller->image, name) : NULL);
+    const struct image_topic *live =
+        name != NULL ? image_topic_by_name(controller->image, name) : NULL;
+    response->retention_ms = hold_time_ms(controller, live);
+    response->backup_history_ms = live != NULL ? backup_rows_history_ms(controller, live) : 0;
     int64_t limit_ms = hold_limit_ms(controller);
     struct held_list list = list_held(controller->image, call->arena);
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
-    ITEMS_RESERVE(call->arena, response->topics, list.count);
+    ITEMS_RESERVE(call->arena, response->topics,
+                  list.count + stored_table_count(controller->image, STORED_DELETED_BACKUPS));
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;
         if (expiry_ms(topic, limit_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
@@ -366,8 +427,12 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
                                                             topic->lost_partition_count,
                                                             topic->deleted_by,
                                                             topic->deleted_ms,
-                                                            expiry_ms(topic, limit_ms)};
+                                                            .expires_ms =
+                                                                expiry_ms(topic, limit_ms)};
         }
+    }
+    if (request->includes_backups) {
+        list_deleted_backups(controller, call, name);
     }
 }
 
@@ -531,7 +596,13 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
     const struct alter_deleted_topic_request *request = call->request;
     const struct alter_deleted_topic_response *response = call->response;
     struct held_topic topic;
-    if (!held_topic_get(controller->image, &request->topic_id, call->arena, &topic)) {
+    struct stored_deleted_backup backup;
+    const struct stored_row *backup_row =
+        stored_table_find(controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&request->topic_id));
+    bool is_held = held_topic_get(controller->image, &request->topic_id, call->arena, &topic);
+    if (!is_held && request->purge && stored_row_read(backup_row, call->arena, &backup)) {
+        topic = (struct held_topic){.name = backup.name, .topic_id = request->topic_id};
+    } else if (!is_held) {
         if (request->purge || !held_topic_was_undeleted(controller->image, &request->topic_id)) {
             REFUSE_UNDELETE(
                 call, UNKNOWN_TOPIC_OR_PARTITION,
@@ -548,7 +619,12 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         audit_discard(&controller->audit);
         return;
     }
-    held_topic_remove(records, &topic);
+    if (backup_row != NULL) {
+        stored_table_delete(records, STORED_DELETED_BACKUPS, backup_row->key);
+    }
+    if (is_held) {
+        held_topic_remove(records, &topic);
+    }
     controller_audit(controller, call, "%s topic %.*s with id %s",
                      request->purge ? "purged deleted" : "undeleted", (int)topic.name.size,
                      topic.name.data, UUID_TEXT(&topic.topic_id));

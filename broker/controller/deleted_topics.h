@@ -8,6 +8,7 @@
 struct hold_budget {
     size_t topics;
     size_t parts;
+    size_t backups;
     int32_t remaining;
 };
 

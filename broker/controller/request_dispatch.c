@@ -1,5 +1,6 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/backup_rows.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/policies.h"
@@ -47,6 +48,7 @@ static const struct controller_api apis[] = {
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
     {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES},
     {API(WIRE_TAKE_OVER_TOPIC, take_over_topic)},
+    {API(WIRE_PURGE_BACKUP, purge_backup)},
     {API(WIRE_DESCRIBE_POLICIES, describe_policies), POLICIES},
     {API(WIRE_ALTER_POLICIES, alter_policies), .may_span_batches = true},
     {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},

@@ -6,7 +6,6 @@
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 
 #include "broker/metadata/restores.h"
@@ -35,9 +34,12 @@ static void put_restore(struct record_list *records, const struct image *image,
 void restores_prune(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
+    backups_index_sources(&controller->restore_sources, image);
     FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
         struct uuid id = row->parts.topic_id;
-        if (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id)) {
+        /* A topic that is restored from this one may borrow the segments of its source. */
+        if (image_topic_by_id(image, &id) != NULL || backups_keep_deleted(image, &id) ||
+            backups_is_source(&controller->restore_sources, &id)) {
             continue;
         }
         int32_t count = FIND_INDEX(i, INT32_MAX,
@@ -70,12 +72,16 @@ static void raise_producer_ids(const struct restore_update *update, int64_t next
 }
 
 static enum kafka_error check_new_restore(struct restore_update *update, const char *name,
-                                          int32_t count)
+                                          const restored_topic *row)
 {
     struct controller *controller = update->controller;
-    int32_t other =
-        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
-                                BARNABAS_LEVEL_SELF_HEALING);
+    int32_t count = row->partition_count;
+    const char *text =
+        stored_row_encode(STORED_RESTORES, "", row, STORED_FORMAT_0_10, update->call->arena);
+    bool has_new_options = stored_format_of(text) != STORED_FORMAT_0_10;
+    int32_t other = mixed_cluster_find_node(
+        controller->image, &controller->writer, controller->config.node_id,
+        has_new_options ? BARNABAS_LEVEL_VERSIONED_ROWS : BARNABAS_LEVEL_SELF_HEALING);
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
@@ -107,7 +113,7 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     const struct image_topic *topic = image_topic_by_name(image, name);
     const restored_topic *old = topic != NULL ? restores_get_topic(image, &topic->id, arena) : NULL;
     if (old != NULL && uuid_equal(&old->source_topic_id, &row->source_topic_id) &&
-        wire_str_equal(old->key_prefix, row->key_prefix)) {
+        old->at_ms == row->at_ms && wire_str_equal(old->key_prefix, row->key_prefix)) {
         /* Other options are harmless only if the earlier restore has left out nothing. */
         bool is_whole =
             old->state == RESTORE_DONE && old->on_gap == RESTORE_GAP_FAIL && !old->skip_groups;
@@ -133,7 +139,7 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
         wanted.configs.items[wanted.configs.count].name = config->name;
         wanted.configs.items[wanted.configs.count++].value = config->value;
     }
-    enum kafka_error error = check_new_restore(update, name, row->partition_count);
+    enum kafka_error error = check_new_restore(update, name, row);
     if (error == KAFKA_NONE) {
         error =
             create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,

@@ -248,7 +248,7 @@ struct image_delta {
     const struct image_entry_change *entries;
     size_t entry_count;
     bool features;
-    bool released_topics; /* A held topic (held_topics.h) may have been purged or undeleted. */
+    bool released_topics; /* A held topic or a backup may have been purged or undeleted. */
     struct image_delta_state *state; /* private to the metadata module */
 };
 

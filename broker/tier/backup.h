@@ -26,7 +26,15 @@ struct description {
     bool is_loaded;        /* `stored` has been read or written. */
     bool is_written;       /* This leader has written `stored`. */
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
-    struct chain stored;
+    bool is_unlisted;      /* The store denied the read, as it may for a topic without a target. */
+    bool has_loss;         /* The log lacks records of `content`. */
+    struct chain stored;   /* That of the newest point. */
+    /* The description as it was last read or written, with a partition count of 0 if there was
+     * none. It changes only when a job ends, so the running job may read it. */
+    struct backup_partition content;
+    struct arena content_arena;
+    struct history_segments
+        needed;             /* By the recovery points. Its items are NULL until it is loaded. */
     int64_t min_end_offset; /* No shorter chain may replace the stored one of a mirrored log. */
     int64_t written_ms;
     int64_t current_ms; /* When `stored` last had the log start offset, or the epoch began. */

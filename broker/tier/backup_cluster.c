@@ -17,6 +17,7 @@
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/stored_values.h"
 
 enum {
     FETCH_WINDOW = 32,
@@ -140,7 +141,7 @@ static void merge_offsets(struct cluster_description *cluster, const struct imag
     FOR_EACH(offset, old, old_count) {
         bool may_return = group->absent_rounds < ABSENT_ROUNDS_MAX &&
                           image_topic_by_id(image, &offset->topic_id) != NULL;
-        if ((may_return || held_topic_exists(image, &offset->topic_id)) &&
+        if ((may_return || backups_keep_deleted(image, &offset->topic_id)) &&
             ARRAY_SEARCH(offset, current.items, sorted_count, compare_saved_offsets) == NULL) {
             *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
             has_absent |= may_return;
@@ -224,6 +225,19 @@ static void add_held_topic(struct cluster_task *task, const struct stored_row *r
     }
 }
 
+static void add_deleted_topics(struct cluster_task *task)
+{
+    __typeof__(task->content.deleted_topics) *out = &task->content.deleted_topics;
+    ITEMS_RESERVE(&task->arena, *out, stored_table_count(task->image, STORED_DELETED_BACKUPS));
+    FOR_EACH_ROW(row, task->image, STORED_DELETED_BACKUPS, "") {
+        struct stored_deleted_backup backup;
+        if (stored_row_read(row, &task->arena, &backup)) {
+            out->items[out->count++] = (struct backup_cluster_deleted_topic){
+                row->parts.topic_id, backup.partition_count, backup.deleted_ms};
+        }
+    }
+}
+
 static void add_quota(struct cluster_task *task, const struct image_entry *entry)
 {
     struct backup_cluster_quota *out = &task->content.quotas.items[task->content.quotas.count++];
@@ -288,6 +302,7 @@ static void describe_cluster(struct cluster_task *task)
         add_quota(task, entry);
     }
     add_rows(task);
+    add_deleted_topics(task);
     HASH_FOREACH(group, task->cluster->groups) {
         out->groups.items[out->groups.count] = (struct backup_cluster_group){
             .group_id = {group->id, (int32_t)group->hh.keylen},
@@ -303,6 +318,10 @@ static void remember_topics(struct cluster_description *cluster,
                             const struct backup_cluster *content)
 {
     cluster->described_count = 0;
+    FOR_EACH_ITEM(topic, content->deleted_topics) {
+        *MEM_PUSH(cluster->described, cluster->described_count, cluster->described_capacity) =
+            (struct tiered_key){topic->topic_id, topic->partition_count - 1};
+    }
     FOR_EACH_ITEM(topic, content->topics) {
         if (topic->is_backed_up) {
             *MEM_PUSH(cluster->described, cluster->described_count, cluster->described_capacity) =

@@ -1,15 +1,17 @@
 /* Keeps the description of a partition in the object store current.
  *
- * Happy path: the leader writes it once in its epoch, and again when its chain has changed. The
- * leader of an untiered log first reads the old description, because the remote log metadata does
- * not say which copies fit together. The open transactions come from the last upload.
+ * Happy path: the leader first reads the old description, which has the history, and says which
+ * copies of an untiered log fit together. It writes a new recovery point whenever its chain has
+ * changed. The open transactions come from the last upload.
  *
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
- * may still take effect, so it is repeated before any segment that it names is deleted. */
+ * may still take effect, so it is repeated before any segment that it names is deleted. If the
+ * log lacks records that the old description has, that description is kept as an archive. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
+#include "broker/tier/format/backup_points.h"
 #include "common/wire/messages/backup_description.h"
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
@@ -24,7 +26,12 @@ struct description_task {
     enum description_step step;
     bool is_load_optional; /* Tiering must work without the right to list objects. */
     struct chain chain;
+    bool was_denied;
+    bool is_stored; /* The put has succeeded, even if the deletion of archives has failed. */
+    struct history_policy policy;
     struct backup_partition content;
+    struct history_segments needed;
+    struct arena content_arena; /* Has only `content`, once it is read or stored. */
     struct arena arena;
     enum err error;
     struct err_text text;
@@ -38,6 +45,8 @@ void description_free(struct tiered_partition *partition)
         list_remove(&description->node);
         tier_reset_backoff(&description->backoff);
         mem_free(description->stored.items);
+        mem_free(description->needed.items);
+        arena_free(&description->content_arena);
         mem_free(description->at_end.items);
         mem_free(description->uploaded.items);
         mem_free(description);
@@ -141,8 +150,10 @@ static bool is_suffix(const struct chain *chain, const struct chain *stored)
 static int64_t write_due_ms(const struct description *description, const struct chain *chain)
 {
     const struct tiered_partition *partition = description->partition;
+    struct history_policy policy = references_history_policy(partition);
     if (!description->is_written || description->is_in_doubt || description->has_new_outcome ||
-        !is_suffix(chain, &description->stored)) {
+        !is_suffix(chain, &description->stored) ||
+        backup_history_is_due(&description->content, &policy)) {
         return 0;
     }
     if (chain->start_offset != description->stored.start_offset) {
@@ -229,16 +240,16 @@ static enum description_step prepare_step(struct description *description, struc
     if (description->is_written && description->stored.start_offset >= log_start(partition->log)) {
         description->current_ms = now_ms;
     }
-    bool has_loss = !description->is_written && partition->damage.count > 0 &&
-                    partition->damage.ranges[0].state == LOG_DAMAGE_NO_COPY;
-    if (has_loss && is_last_trace(description)) {
+    bool has_gap = !description->is_written && partition->damage.count > 0 &&
+                   partition->damage.ranges[0].state == LOG_DAMAGE_NO_COPY;
+    if (has_gap && is_last_trace(description)) {
         tier_back_off(
             partition->tier, &description->backoff,
             "the backup is not updated, because it has segments that the remote log metadata has "
             "lost. Restore the topic under another name, or delete those records");
         return STEP_NONE;
     }
-    if (description->is_loaded || (!tier_mode_mirrors_log(partition->mode) && !has_loss)) {
+    if (description->is_loaded) {
         if (!prepare_chain(description, chain)) {
             return STEP_NONE;
         }
@@ -325,6 +336,53 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
     return error == ERR_ACCESS ? ERR_NONE : error;
 }
 
+/* Nothing is deleted before the store has a description that no longer names it. */
+static enum err write_point(struct description_task *task, const struct remote_call *call,
+                            const struct backup_location *location)
+{
+    const struct backup_partition *old = &task->description->content;
+    struct backup_cursor *cursor = &task->description->cursor;
+    struct backup_partition *next = &task->content;
+    const struct backup_partition *archive =
+        backup_history_advance(old, task->description->has_loss, &task->policy, next, &task->arena);
+    task->needed = backup_history_segments(next, &task->arena);
+    cursor->unread_epoch = next->unread_since_ms > 0 ? next->first_epoch : 0;
+    cursor->is_settled &= next->unread_since_ms == old->unread_since_ms;
+    bool lists = !cursor->is_settled || (old->archives.count > 0 && next->archives.count == 0);
+    if (archive != NULL) {
+        RETURN_IF_ERROR(backup_write_archive(call, location, archive, &task->text));
+    }
+    RETURN_IF_ERROR(backup_write(call, location, cursor, next, &task->text));
+    task->is_stored = true;
+    backup_copy_description(next, &task->content_arena);
+    return backup_delete_archives(call, location, old, next,
+                                  lists && (next->has_target || next->generation > 0), &task->text);
+}
+
+static enum err load_history(struct description_task *task, const struct remote_call *call,
+                             const struct backup_location *location)
+{
+    struct backup_partition *content = &task->content;
+    int64_t epoch = task->description->cursor.epoch;
+    enum err error = backup_read_history(call, location, content, &(struct backup_problems){0},
+                                         &task->arena, &task->text);
+    task->was_denied = error == ERR_ACCESS && task->is_load_optional;
+    if (error == ERR_NOT_FOUND || error == ERR_CORRUPT || task->was_denied) {
+        *content = (struct backup_partition){0};
+    } else {
+        RETURN_IF_ERROR(error);
+    }
+    if (content->leader_epoch > epoch) {
+        return ERR_FAIL(&task->text, ERR_IN_USE,
+                        "the last version in %s is newer than this broker's epoch %" PRId64
+                        "; if no other broker has taken over, delete that object",
+                        backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena), epoch);
+    }
+    backup_copy_description(content, &task->content_arena);
+    task->needed = backup_history_segments(content, &task->arena);
+    return ERR_NONE;
+}
+
 static void description_run(void *ctx, struct env_fs *fs)
 {
     struct description_task *task = ctx;
@@ -334,46 +392,154 @@ static void description_run(void *ctx, struct env_fs *fs)
     if (task->step == STEP_DELETE) {
         task->error = description_delete(partition->tier, fs, partition->key, &task->text);
     } else if (task->step == STEP_WRITE) {
-        task->error =
-            backup_write(&call, &location, &task->description->cursor, &task->content, &task->text);
+        task->error = write_point(task, &call, &location);
     } else {
-        task->error = backup_read(&call, &location, &task->content, &(struct backup_problems){0},
-                                  &task->arena, &task->text);
-        if (task->error == ERR_NOT_FOUND || task->error == ERR_CORRUPT ||
-            (task->error == ERR_ACCESS && task->is_load_optional)) {
-            task->content = (struct backup_partition){0};
-            task->error = ERR_NONE;
-        }
+        task->error = load_history(task, &call, &location);
     }
 }
 
-static void adopt_content(struct description *description, const struct backup_partition *content)
+static bool has_backup_target(const struct tiered_partition *partition)
 {
+    return partition->ops->state(partition->replica).settings->backup_target_ms > 0;
+}
+
+/* Logs with the same leader epoch at an offset are equal up to that offset (KIP-101). If the log no
+ * longer has the offset, only an unclean election can have changed it. */
+static bool lacks_described_records(const struct tiered_partition *partition,
+                                    const struct backup_partition *content)
+{
+    if (content->segments.count == 0) {
+        return false;
+    }
+    int64_t last = content->segments.items[content->segments.count - 1].valid_end - 1;
+    if (last >= log_end(partition->log)) {
+        return true;
+    }
+    int32_t epoch = last >= log_start(partition->log) ? log_epoch_at(partition->log, last) : -1;
+    const struct image_partition *state = image_partition_of(
+        partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
+    return epoch >= 0 ? epoch != backup_history_last_epoch(content)
+                      : state == NULL || state->clean_since_epoch > content->leader_epoch;
+}
+
+/* A missing description does not show that no point needs the segments of earlier leaders. */
+static void begin_history(struct description_task *task)
+{
+    const struct tiered_partition *partition = task->description->partition;
+    struct backup_partition *content = &task->content;
+    struct backup_partition known = {0};
+    content->first_epoch = (int32_t)task->description->cursor.epoch;
+    content->metadata_offset = image_offset(partition->tier->config.image);
+    ITEMS_RESERVE(&task->arena, known.archived_segments, partition->remote->segment_count);
+    FOR_EACH(segment, partition->remote->segments, partition->remote->segment_count) {
+        if ((*segment)->state != REMOTE_COPY_STARTED &&
+            (*segment)->upload_epoch != content->first_epoch &&
+            !borrowing_is_borrowed(partition->remote, *segment)) {
+            known.archived_segments.items[known.archived_segments.count++] =
+                (struct backup_partition_reference){(*segment)->id,
+                                                    .size_bytes = (*segment)->size_bytes};
+        }
+    }
+    if (known.archived_segments.count > 0 && has_backup_target(partition)) {
+        content->unread_since_ms = env_retention_start_ms(partition->tier->env);
+        backup_history_keep_unread(content, backup_history_segments(&known, &task->arena),
+                                   &task->content_arena);
+        task->needed = backup_history_segments(content, &task->arena);
+    }
+}
+
+static void set_needed(struct description *description, struct history_segments needed)
+{
+    mem_free(description->needed.items);
+    description->needed.items =
+        mem_dup(needed.items, ((size_t)needed.count + 1) * sizeof *needed.items);
+    description->needed.count = needed.count;
+}
+
+static void set_content(struct description *description, struct description_task *task)
+{
+    arena_free(&description->content_arena);
+    description->content = task->content;
+    description->content_arena = task->content_arena;
+    task->content_arena = (struct arena){0};
+    description->is_loaded = true;
+    description->is_unlisted = task->was_denied;
+    if (!task->was_denied) {
+        set_needed(description, task->needed);
+        description->partition->exposure.described_end = description->stored.end_offset;
+        description->partition->exposure.described_epoch = description->cursor.epoch;
+    }
+}
+
+static void adopt_content(struct description *description, struct description_task *task)
+{
+    const struct backup_partition *content = &task->content;
     struct chain *chain = &description->stored;
     struct open_transactions *open = &description->at_end;
     ASSERT(!description->is_loaded && chain->count == 0); /* A write is newer than any read. */
+    if (content->partition_count == 0) {
+        begin_history(task);
+    }
     *chain = (struct chain){.end_offset = content->end_offset,
                             .mapped_offset = content->mapped_offset,
                             .clean_offset = content->clean_offset};
     FOR_EACH_ITEM(segment, content->segments) {
-        *MEM_PUSH(chain->items, chain->count, chain->capacity) =
-            (struct chain_link){segment->id, segment->start_offset, segment->valid_end};
+        if (segment->valid_end > content->log_start_offset) {
+            *MEM_PUSH(chain->items, chain->count, chain->capacity) =
+                (struct chain_link){segment->id, segment->start_offset, segment->valid_end};
+        }
     }
-    /* After an unclean election, the same offset may follow other transactions. */
-    const struct remote_segment *last =
-        chain->count > 0
-            ? chain_segment(description->partition->remote, &chain->items[chain->count - 1])
-            : NULL;
-    if (last != NULL &&
-        remote_segment_valid_end(last, tier_lineage(description->partition)) >= chain->end_offset) {
+    description->has_loss = lacks_described_records(description->partition, content);
+    /* After a loss, the same offset may follow other transactions. */
+    if (chain->count > 0 && !description->has_loss) {
         open->count = 0;
         FOR_EACH_ITEM(transaction, content->open_transactions) {
             *MEM_PUSH(open->items, open->count, open->capacity) = *transaction;
         }
         open->offset = content->end_offset;
+        open->max_producer_id = content->max_producer_id;
     }
     description->min_end_offset = MIN(content->end_offset, log_end(description->partition->log));
-    description->is_loaded = true;
+    set_content(description, task);
+}
+
+static void warn_of_loss(const struct description *description, struct description_task *task)
+{
+    const struct backup_partition *old = &description->content;
+    if (ARRAY_ANY(archive, task->content.archives.items, task->content.archives.count,
+                  archive->precedes_loss && archive->generation == old->generation)) {
+        tier_log_line(description->partition, LOGGER_WARN,
+                      "the log lacks records that were backed up. The recovery point with offsets "
+                      "%lld to %lld is kept until it is purged; "
+                      "restore it with `barnabas backup restore %s --at %s --as NAME`",
+                      (long long)old->log_start_offset, (long long)old->end_offset - 1,
+                      description->partition->remote->topic,
+                      backup_format_time(old->time_ms, &task->arena));
+    }
+}
+
+static void finish_write(struct description *description, struct description_task *task)
+{
+    int64_t now_ms = env_now_ms(description->partition->tier->env);
+    ASSERT(description->is_in_doubt); /* That has protected the segments during the write. */
+    description->is_in_doubt = task->error != ERR_NONE;
+    description->cursor.is_settled &= task->error == ERR_NONE;
+    if (task->is_stored) {
+        warn_of_loss(description, task);
+        mem_free(description->stored.items);
+        description->stored = task->chain;
+        task->chain.items = NULL;
+        description->min_end_offset = task->chain.end_offset;
+        description->is_written = true;
+        description->has_loss = false;
+        description->written_ms = now_ms;
+        set_content(description, task);
+    } else if (description->is_unlisted && task->error == ERR_ACCESS) {
+        description->is_loaded = false; /* The store denies everything, so it may have a history. */
+    } else if (description->backoff.message != NULL &&
+               now_ms - description->backoff.since_ms >= TIER_PROTECTION_MAX_MS) {
+        set_needed(description, task->needed);
+    }
 }
 
 static void description_finished(void *ctx)
@@ -382,21 +548,11 @@ static void description_finished(void *ctx)
     struct description *description = task->description;
     if (task->error != ERR_NONE) {
         tier_note_store_error(description->partition->tier);
-    } else if (task->step == STEP_WRITE) {
-        ASSERT(description->is_in_doubt); /* That has protected the segments during the write. */
-        mem_free(description->stored.items);
-        description->stored = task->chain;
-        task->chain.items = NULL;
-        description->min_end_offset = task->chain.end_offset;
-        description->is_loaded = description->is_written = true;
-        description->is_in_doubt = false;
-        description->written_ms = env_now_ms(description->partition->tier->env);
-    } else if (!description->is_retired) {
-        adopt_content(description, &task->content);
     }
-    if (task->error == ERR_NONE && description->is_loaded) {
-        description->partition->exposure.described_end = description->stored.end_offset;
-        description->partition->exposure.described_epoch = description->cursor.epoch;
+    if (task->step == STEP_WRITE) {
+        finish_write(description, task);
+    } else if (task->error == ERR_NONE && !description->is_retired) {
+        adopt_content(description, task);
     }
     /* The writer of the cluster's description makes up for a deletion that has failed. */
     description->is_to_be_deleted &= task->step != STEP_DELETE;
@@ -407,6 +563,7 @@ static void description_release(void *ctx)
 {
     struct description_task *task = ctx;
     mem_free(task->chain.items);
+    arena_free(&task->content_arena);
     arena_free(&task->arena);
 }
 
@@ -453,6 +610,8 @@ static void describe_partition(struct description_task *task)
         .partition_count = topic->partition_count,
         .replication_factor = (int16_t)(state->replicas.count - state->adding.count),
         .is_tiered = log_configuration(partition->log)->tiered,
+        .has_target = has_backup_target(partition),
+        .metadata_offset = image_offset(image),
         .leader_epoch = partition->synced_epoch,
         .log_start_offset = task->chain.start_offset,
         .end_offset = task->chain.end_offset,
@@ -498,14 +657,14 @@ static void start_step(struct description *description)
         return;
     }
     struct description_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
-    enum tier_mode mode = description->partition->mode;
     task->description = description;
     task->step = step;
     task->chain = chain;
-    task->is_load_optional =
-        step == STEP_LOAD && (mode == TIER_MODE_BECOMING_TIERED || mode == TIER_MODE_OVERLAPPING);
+    task->is_load_optional = step == STEP_LOAD && !has_backup_target(description->partition) &&
+                             description->partition->damage.count == 0;
     if (step == STEP_WRITE) {
         describe_partition(task);
+        task->policy = references_history_policy(description->partition);
         description->is_in_doubt = true;
         description->has_new_outcome = false;
     }

@@ -2,7 +2,8 @@
  *
  * Happy path: partitions take turns, with a batch of segments each. A deletion writes
  * DELETE_SEGMENT_STARTED for all of them, deletes their objects, and writes
- * DELETE_SEGMENT_FINISHED.
+ * DELETE_SEGMENT_FINISHED. A segment that a recovery point or a borrower needs stops after the
+ * first step, which hides it from reads. A later deletion finishes it, as Apache Kafka would.
  *
  * Failure modes: a segment whose deletion fails keeps its state, and a later review finds it again.
  * The image that makes a partition an orphan may be older than its segments. The deletion therefore
@@ -28,7 +29,8 @@ struct deleted_segment {
     struct segment_deletion *deletion;
     struct remote_segment *segment;
     struct remote_request request;
-    bool is_skipped; /* An earlier step has not succeeded for this segment. */
+    bool is_skipped; /* An earlier step has failed for this segment, or was its last one. */
+    bool keeps_objects;
 };
 
 struct segment_deletion {
@@ -142,14 +144,15 @@ static void delete_run(void *ctx, struct env_fs *fs)
         task->errors++;
     }
     FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
-        item->is_skipped |= is_store_failing;
+        item->is_skipped |= is_store_failing || item->keeps_objects;
         if (item->is_skipped) {
             continue;
         }
         struct remote_location location = tier_locate(task->log, item->segment);
         struct err_text text = {""};
-        enum err error = remote_objects_delete(&task->call, &location,
-                                               item->segment->state != REMOTE_COPY_FINISHED, &text);
+        bool is_unfinished =
+            item->segment->state != REMOTE_COPY_FINISHED && !item->segment->was_finished;
+        enum err error = remote_objects_delete(&task->call, &location, is_unfinished, &text);
         task->requests++;
         if (error != ERR_NONE) {
             task->errors++;
@@ -259,8 +262,10 @@ static void choose_segments(struct segment_deletion *deletion)
     struct deletion_plan plan = tiered_partition_plan(deletion->partition, true).deletion;
     deletion->items = mem_array(plan.count, sizeof *deletion->items);
     FOR_EACH(segment, plan.segments, plan.count) {
-        deletion->items[deletion->count++] = (struct deleted_segment){
-            .deletion = deletion, .segment = remote_segment_clone(*segment)};
+        deletion->items[deletion->count++] =
+            (struct deleted_segment){.deletion = deletion,
+                                     .segment = remote_segment_clone(*segment),
+                                     .keeps_objects = plan.keeps_objects[segment - plan.segments]};
     }
 }
 

@@ -74,7 +74,9 @@ static struct backup_facts gather_backup(const struct description *description)
                                  .current_ms = description->current_ms,
                                  .partial_copy_id = description->partial_copy_id,
                                  .partial_copy_bytes = description->partial_copy_bytes,
-                                 .copy_offset = description->copy_offset};
+                                 .copy_offset = description->copy_offset,
+                                 .knows_needed = description->needed.items != NULL,
+                                 .needed = description->needed};
 }
 
 static void gather_replica(const struct tiered_partition *partition, struct tier_view *view)
@@ -121,5 +123,8 @@ struct tier_plan tiered_partition_plan(const struct tiered_partition *partition,
 {
     struct tier_view view = tiered_partition_view(partition);
     view.may_delete = may_delete;
+    if (may_delete) {
+        view.lent = references_lent_range(partition);
+    }
     return tier_plan(&view);
 }

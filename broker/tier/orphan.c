@@ -7,7 +7,6 @@
  * lost metadata could explain why the topic is missing.
  *
  * Source: KIP-405, KIP-950. */
-#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/tier/tier_internal.h"
 
@@ -24,8 +23,7 @@ bool tier_config_equals(const struct tier *tier, const char *name, const char *t
 bool tier_is_backed_up(const struct tier *tier, const struct image_configs *configs)
 {
     const char *name = "remote.storage.enable";
-    const char *target = image_configs_value(configs, "remote.backup.target.ms");
-    return (target != NULL && strtoll(target, NULL, 10) > 0) ||
+    return tier_backup_target_ms(tier, configs) > 0 ||
            !tier_config_equals(tier, name, image_configs_value(configs, name), false);
 }
 
@@ -34,12 +32,14 @@ bool tier_is_orphan_in(const struct tier *tier, const struct image *image,
 {
     const struct image_topic *topic = image_topic_by_id(image, topic_id);
     if (topic == NULL) {
-        return !held_topic_exists(image, topic_id);
+        return !backups_keep_deleted(image, topic_id) &&
+               !backups_is_being_restored(image, topic_id);
     }
     const char *name = "remote.log.delete.on.disable";
     const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
     return !tier_is_backed_up(tier, configs) &&
-           tier_config_equals(tier, name, image_configs_value(configs, name), true);
+           tier_config_equals(tier, name, image_configs_value(configs, name), true) &&
+           !backups_is_being_restored(image, topic_id);
 }
 
 bool tier_is_orphan(const struct tier *tier, const struct remote_log *log)

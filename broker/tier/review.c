@@ -8,7 +8,6 @@
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include "broker/log/cleaner/removal.h"
-#include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 
@@ -64,10 +63,11 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     return tiered;
 }
 
-/* The partition of a held topic is kept, so that it remembers the removal until the purge. */
+/* A deleted topic's partition is kept as long as its objects, so that it remembers the removal. */
 static bool is_topic_held(const struct tiered_partition *partition)
 {
-    return held_topic_exists(partition->tier->config.image, &partition->key.topic_id);
+    return image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL &&
+           !tier_is_orphan(partition->tier, partition->remote);
 }
 
 static enum tier_mode choose_detached_mode(const struct tiered_partition *partition)

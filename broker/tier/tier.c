@@ -163,6 +163,7 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
+    tier->default_target_ms = settings_long(values, "remote.backup.target.ms");
     tier->copier.slots.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_COPIER_THREADS);
     tier->deletions.limit =
@@ -248,6 +249,9 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     tier->image_offset = offset;
     if (delta->topic_count > 0 || delta->broker_count > 0) {
         remote_metadata_image_changed(tier->metadata);
+    }
+    if (delta->topic_count > 0 || delta->released_topics) {
+        backups_index_sources(&tier->restore_sources, tier->config.image);
     }
     if (delta->configs_count > 0) {
         apply_dynamic_settings(tier);
@@ -340,6 +344,7 @@ void tier_free(struct tier *tier)
     cluster_description_free(tier);
     tier_reset_backoff(&tier->ownership.backoff);
     mem_free(tier->ownership.foreign_owner);
+    mem_free(tier->restore_sources.items);
     mem_free(tier);
 }
 

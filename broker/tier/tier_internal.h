@@ -3,6 +3,7 @@
 
 #include "broker/env/worker_task.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/metadata/backups.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
@@ -190,6 +191,8 @@ struct tier {
     /* The cluster's id in descriptions and ownership markers. The first image sets it. It has a
      * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
     char backup_id[80];
+    _Atomic int64_t default_target_ms; /* The broker setting, for jobs. */
+    struct restore_sources restore_sources;
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */
     struct tiered_partition *by_key;
@@ -301,6 +304,15 @@ bool copy_is_running(const struct tiered_partition *partition, const struct uuid
 /* Starts the waiting copies that the slots, the quota and the state of the store allow. */
 void copy_dispatch(struct tier *tier);
 void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
+
+/* references.c */
+/* These return a topic's effective settings; see metadata/backups.h. The first may run on any
+ * thread. */
+int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs);
+int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs);
+/* Requires that the partition's topic exists. */
+struct history_policy references_history_policy(const struct tiered_partition *partition);
+struct lent_range references_lent_range(const struct tiered_partition *partition);
 
 /* orphan.c */
 /* Returns true if the partition's topic was deleted or is no longer tiered, according to an image

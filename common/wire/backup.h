@@ -15,7 +15,17 @@ enum backup_problem_kind {
     BACKUP_GAP, /* The description has no segment for some offsets. */
     BACKUP_MISSING,
     BACKUP_DAMAGED,
-    BACKUP_FOREIGN /* The object belongs elsewhere, or has an unknown format. */
+    BACKUP_FOREIGN, /* The object belongs elsewhere, or has an unknown format. */
+    BACKUP_NO_POINT /* The history begins after the requested time. */
+};
+
+/* Why a generation of recovery points has ended. */
+enum backup_archive_cause {
+    ARCHIVE_NONE,
+    ARCHIVE_FULL,            /* It had many points. The next one has the same records. */
+    ARCHIVE_COMPACTED,       /* For the first time, or with other settings. */
+    ARCHIVE_COMPACTED_AGAIN, /* Only these archives are thinned out. */
+    ARCHIVE_DIVERGED /* The next one lacks some of its offsets, or has other records there. */
 };
 
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };

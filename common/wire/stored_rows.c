@@ -74,6 +74,13 @@ static bool is_valid_restore(const void *value)
            (uint8_t)restore->on_gap <= RESTORE_GAP_KEEP_AFTER;
 }
 
+static bool is_valid_deleted_backup(const void *value)
+{
+    const struct stored_deleted_backup *backup = value;
+    return is_amount(backup->expires_ms) && is_amount(backup->deleted_ms) &&
+           backup->partition_count > 0;
+}
+
 /* The resources are part of the metadata log's format. Kafka requires that they fit an int32. */
 const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
     [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact,
@@ -108,6 +115,10 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                     .schema = &wire_stored_restore_progress},
     [STORED_GROUP_CONFIG_RESERVE] = {"group-config-reserve", "-1050", 4096, STORED_BY_NAME,
                                      &wire_stored_number, .is_valid = is_valid_count},
+    [STORED_DELETED_BACKUPS] = {"deleted-backups", "-1060", 65536, STORED_BY_TOPIC,
+                                &wire_stored_deleted_backup, .is_valid = is_valid_deleted_backup},
+    [STORED_BACKUP_PURGES] = {"backup-purges", "-1061", 200000, STORED_BY_TOPIC,
+                              .schema = &wire_stored_purge},
 };
 
 static struct stored_key join_key(const char *start, const char *separator, int32_t number)

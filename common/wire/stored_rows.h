@@ -21,12 +21,16 @@ enum stored_table {
     STORED_RESTORES,
     STORED_RESTORED_PARTITIONS,
     STORED_GROUP_CONFIG_RESERVE,
+    STORED_DELETED_BACKUPS,
+    STORED_BACKUP_PURGES,
     STORED_TABLE_COUNT
 };
 
 /* The keys of STORED_CLUSTER. The row of the first one exists if release 0.10.0 or a later one
  * created the cluster. Its id is random, and tells apart clusters with the same cluster id. */
 #define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
+/* Exists if a later release than 0.10.0 created the cluster, whose backups then have a history. */
+#define STORED_KEY_BACKUP_HISTORY "created.with.backup.history"
 /* The metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
 #define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
 /* Brokers hand out no producer id below this number. */

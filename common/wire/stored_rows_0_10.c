@@ -198,7 +198,8 @@ static bool read_response(const struct wire_message *schema, const char *text, s
     return true;
 }
 
-static void write_response(const struct wire_message *schema, const void *value, struct bytes *out)
+/* Returns false if the value uses a field that this format lacks. */
+static bool write_response(const struct wire_message *schema, const void *value, struct bytes *out)
 {
     LOCAL_ARENA(arena);
     struct restores_v010_partition partition = {0};
@@ -207,6 +208,14 @@ static void write_response(const struct wire_message *schema, const void *value,
     wire_value_copy(entry_of(schema, &response), wire_value_view(schema, 0, value), &arena);
     bytes_printf(out, "%d", topic.state);
     stored_put_message(out, LETTERS, &wire_restores_v010, 0, &response);
+    void *kept = arena_alloc(&arena, wire_message_size(schema));
+    wire_defaults(schema, kept);
+    wire_value_copy(wire_value_of(schema, 0, kept), entry_of(schema, &response), &arena);
+    LOCAL_BYTES(whole_text);
+    LOCAL_BYTES(kept_text);
+    stored_put_message(&whole_text, STORED_HEX, schema, 0, value);
+    stored_put_message(&kept_text, STORED_HEX, schema, 0, kept);
+    return whole_text.size == kept_text.size; /* A tagged field takes room only if it is set. */
 }
 
 static bool applies(const struct old_format *format, enum stored_table table, const char *key)
@@ -245,7 +254,7 @@ bool stored_0_10_encode(enum stored_table table, const struct wire_message *sche
     } else if (format->encoding == AS_HEX) {
         stored_put_message(out, STORED_HEX, schema, 0, value);
     } else {
-        write_response(schema, value, out);
+        return write_response(schema, value, out);
     }
     return true;
 }

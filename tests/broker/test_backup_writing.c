@@ -23,10 +23,10 @@ static struct three_brokers *t;
 
 static void start_cluster(int count)
 {
-    t = tiered_brokers_new(1, count,
-                           (const char *[]){"remote.backup.interval.ms=1000",
-                                            "remote.backup.target.min.ms=1",
-                                            "log.cleaner.backoff.ms=200", NULL});
+    t = tiered_brokers_new(
+        1, count,
+        (const char *[]){"remote.backup.interval.ms=1000", "remote.backup.target.min.ms=1",
+                         "remote.backup.history.ms=0", "log.cleaner.backoff.ms=200", NULL});
 }
 
 static int end_cluster(void **state)
@@ -455,7 +455,7 @@ struct claim {
 
 static void claim_run(void *ctx, struct env_fs *fs)
 {
-    struct object_call call = {.store = first_tier()->store, .fs = fs};
+    struct remote_call call = {{.store = first_tier()->store, .fs = fs}, &first_tier()->storage};
     assert_int_equal(backup_write_owner(&call, "", &((struct claim *)ctx)->owner, NULL), ERR_NONE);
 }
 

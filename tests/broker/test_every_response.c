@@ -88,7 +88,8 @@ static bool send_api(enum route route, const struct wire_api *api)
 static bool needs_object_store(int16_t key)
 {
     return key == WIRE_DESCRIBE_BACKUP || key == WIRE_RESTORE_TOPIC || key == WIRE_CLAIM_PREFIX ||
-           key == WIRE_TAKE_OVER_TOPIC || key == WIRE_UPDATE_RESTORE || key == WIRE_RESTORE_OFFSETS;
+           key == WIRE_TAKE_OVER_TOPIC || key == WIRE_PURGE_BACKUP || key == WIRE_UPDATE_RESTORE ||
+           key == WIRE_RESTORE_OFFSETS;
 }
 
 static void test_every_request(void **state)

@@ -68,7 +68,8 @@ static int16_t alter(struct alter_deleted_topic_request request)
 
 static const struct list_deleted_topics_response *list(const char *name)
 {
-    return call(WIRE_LIST_DELETED_TOPICS, 0, &(struct list_deleted_topics_request){wire_str(name)});
+    return call(WIRE_LIST_DELETED_TOPICS, 0,
+                &(struct list_deleted_topics_request){.name = wire_str(name)});
 }
 
 static void delete_topic(void)

@@ -8,7 +8,7 @@
 #include "broker/tier/format/backup_catalog.h"
 
 #include "broker/tier/format/backup_check.h"
-#include "broker/tier/format/backup_objects.h"
+#include "broker/tier/format/backup_points.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
@@ -48,9 +48,23 @@ static bool is_unreadable(enum err e)
     return e == ERR_NOT_FOUND || e == ERR_CORRUPT;
 }
 
+/* Without a point of that time, the newest description still identifies the topic. The check of the
+ * partitions reports the missing point. */
+static enum err read_settings_at(const struct remote_call *call,
+                                 const struct backup_location *location, int64_t at_ms,
+                                 struct backup_partition *partition,
+                                 struct backup_problems *problems, struct arena *arena,
+                                 struct err_text *text)
+{
+    enum err e = at_ms > 0 ? backup_read_point(call, location, (struct backup_selection){at_ms, -1},
+                                               partition, &(struct backup_problems){0}, arena, text)
+                           : ERR_NOT_FOUND;
+    return is_unreadable(e) ? backup_read(call, location, partition, problems, arena, text) : e;
+}
+
 /* Reads the description of any partition, preferably the last, which knows of added partitions. */
 static enum err read_last_partition(const struct remote_call *call, struct backup_location location,
-                                    struct backup_partition *partition,
+                                    int64_t at_ms, struct backup_partition *partition,
                                     struct backup_problems *problems, struct arena *arena,
                                     struct err_text *text)
 {
@@ -69,7 +83,7 @@ static enum err read_last_partition(const struct remote_call *call, struct backu
              is_unreadable(e) && arena->used_bytes < max_bytes && i-- > 0;) {
             if (strspn(listing.entries[i].name, "0123456789") == digits) {
                 location.partition = (int32_t)strtol(listing.entries[i].name, NULL, 10);
-                e = backup_read(call, &location, partition, problems, arena, text);
+                e = read_settings_at(call, &location, at_ms, partition, problems, arena, text);
             }
         }
     }
@@ -78,14 +92,14 @@ static enum err read_last_partition(const struct remote_call *call, struct backu
 }
 
 enum err backup_read_topic(const struct remote_call *call, const struct backup_location *location,
-                           const struct backup_cluster *cluster,
+                           const struct backup_cluster *cluster, int64_t at_ms,
                            struct describe_backup_response_topic *topic,
                            struct backup_problems *problems, struct arena *arena,
                            struct err_text *text)
 {
     struct wire_value to = {.at = topic, .type = &wire_struct_describe_backup_response_topic};
     *topic = (struct describe_backup_response_topic){.topic_id = location->topic_id, .time_ms = -1};
-    for (int32_t i = 0; cluster != NULL && topic->time_ms < 0 && i < cluster->topics.count; i++) {
+    for (int32_t i = 0; topic->time_ms < 0 && i < cluster->topics.count; i++) {
         if (uuid_equal(&cluster->topics.items[i].topic_id, &location->topic_id)) {
             struct wire_value from = {.at = &cluster->topics.items[i],
                                       .type = &wire_struct_backup_cluster_topic};
@@ -96,17 +110,20 @@ enum err backup_read_topic(const struct remote_call *call, const struct backup_l
     struct backup_partition last = {0};
     enum err e = uuid_is_zero(&location->topic_id)
                      ? ERR_NOT_FOUND
-                     : read_last_partition(call, *location, &last, problems, arena, text);
+                     : read_last_partition(call, *location, at_ms, &last, problems, arena, text);
     if (e != ERR_NONE) {
         topic->is_backed_up |= e == ERR_CORRUPT; /* It must not be restored as an empty topic. */
         return is_unreadable(e) && topic->time_ms >= 0 ? ERR_NONE : e;
     }
-    if (topic->time_ms < 0 && cluster != NULL &&
-        last.time_ms < cluster->time_ms - DELETION_MARGIN_MS) {
+    if (topic->time_ms < 0 && last.time_ms < cluster->time_ms - DELETION_MARGIN_MS) {
         topic->deleted_ms = cluster->time_ms; /* The deletion of its objects has not finished. */
     }
+    FOR_EACH(deleted, cluster->deleted_topics.items, cluster->deleted_topics.count) {
+        topic->deleted_ms = uuid_equal(&deleted->topic_id, &topic->topic_id) ? deleted->deleted_ms
+                                                                             : topic->deleted_ms;
+    }
     int32_t count = topic->partition_count;
-    if (last.time_ms > topic->time_ms) {
+    if (last.time_ms > topic->time_ms || (at_ms > 0 && topic->time_ms > at_ms)) {
         wire_value_copy(to, wire_value_view(&wire_backup_partition, 0, &last), arena);
         topic->name = last.topic;
     }
@@ -240,12 +257,26 @@ static enum err open_topics(struct catalog_page *page)
 static enum err read_topic(struct catalog_page *page, struct describe_backup_response_topic *topic)
 {
     page->request_count += DESCRIPTION_REQUESTS;
-    return backup_read_topic(page->call, &page->location, &page->cluster, topic, &page->problems,
-                             &page->entry_arena, &page->text);
+    return backup_read_topic(page->call, &page->location, &page->cluster, page->request->at_ms,
+                             topic, &page->problems, &page->entry_arena, &page->text);
+}
+
+static enum err fill_read_topic(struct catalog_page *page, struct wire_value entry)
+{
+    struct describe_backup_response_topic topic;
+    enum err e = read_topic(page, &topic);
+    if (e == ERR_NONE) {
+        wire_value_copy(entry, (struct wire_value){.at = &topic, .type = entry.type}, page->arena);
+    }
+    return is_unreadable(e) ? ERR_NOT_FOUND : e;
 }
 
 static enum err fill_topic(struct catalog_page *page, int32_t index, struct wire_value entry)
 {
+    if (index < page->cluster.topics.count && page->request->at_ms > 0) {
+        page->location.topic_id = page->cluster.topics.items[index].topic_id;
+        return fill_read_topic(page, entry);
+    }
     if (index < page->cluster.topics.count) {
         ((struct describe_backup_response_topic *)entry.at)->time_ms = page->cluster.time_ms;
         return fill_copy(page, index, entry);
@@ -256,12 +287,7 @@ static enum err fill_topic(struct catalog_page *page, int32_t index, struct wire
     if (page->is_described[index] || !uuid_parse(id, &page->location.topic_id)) {
         return ERR_NOT_FOUND;
     }
-    struct describe_backup_response_topic topic;
-    enum err e = read_topic(page, &topic);
-    if (e == ERR_NONE) {
-        wire_value_copy(entry, (struct wire_value){.at = &topic, .type = entry.type}, page->arena);
-    }
-    return is_unreadable(e) ? ERR_NOT_FOUND : e;
+    return fill_read_topic(page, entry);
 }
 
 static enum err open_partitions(struct catalog_page *page)
@@ -284,10 +310,11 @@ static enum err summarize_partition(struct catalog_page *page,
 {
     struct describe_backup_response_partition *out = entry.at;
     struct backup_extent extent;
-    enum err e =
-        backup_check_segments(page->call, &page->location, description,
-                              page->request->verify ? BACKUP_CHECK_MANIFESTS : BACKUP_CHECK_LISTING,
-                              &extent, &page->problems, &page->entry_arena, &page->text);
+    enum err e = backup_check_segments(page->call, &page->location, description,
+                                       page->request->verify          ? BACKUP_CHECK_MANIFESTS
+                                       : page->request->skips_objects ? BACKUP_CHECK_KEYS
+                                                                      : BACKUP_CHECK_LISTING,
+                                       &extent, &page->problems, &page->entry_arena, &page->text);
     wire_value_copy(entry, wire_value_view(&wire_backup_partition, 0, description), page->arena);
     out->segment_count = description->segments.count;
     out->borrowed_segment_count = extent.borrowed_segment_count;
@@ -306,22 +333,41 @@ static enum err summarize_partition(struct catalog_page *page,
     return e;
 }
 
+static enum err summarize_history(struct catalog_page *page, const struct backup_partition *history,
+                                  struct wire_value entry)
+{
+    const struct describe_backup_request *request = page->request;
+    struct backup_partition point;
+    enum err e = backup_select_point(page->call, &page->location, history,
+                                     (struct backup_selection){request->at_ms, -1}, &point,
+                                     &page->problems, &page->entry_arena, &page->text);
+    if (!is_unreadable(e)) {
+        RETURN_IF_ERROR(e);
+        RETURN_IF_ERROR(summarize_partition(page, &point, entry));
+    }
+    backup_suggest_point(page->call, &page->location, request->at_ms, &page->problems,
+                         &page->entry_arena);
+    page->request_count += request->lists_points ? history->archives.count : 0;
+    return backup_list_points(page->call, &page->location, history, request->lists_points, entry.at,
+                              &page->problems, page->arena, &page->text);
+}
+
 static enum err fill_partition(struct catalog_page *page, int32_t index, struct wire_value entry)
 {
     struct describe_backup_response_partition *out = entry.at;
     struct arena *arena = &page->entry_arena;
-    struct backup_partition description;
+    struct backup_partition history;
     out->partition = page->location.partition = index;
     out->time_ms = -1;
     page->request_count += DESCRIPTION_REQUESTS;
-    enum err e =
-        backup_read(page->call, &page->location, &description, &page->problems, arena, &page->text);
+    enum err e = backup_read_history(page->call, &page->location, &history, &page->problems, arena,
+                                     &page->text);
     if (e == ERR_NOT_FOUND && page->is_backed_up) {
         report_description(page, BACKUP_MISSING, index,
                            backup_folder(&page->location, BACKUP_OF_DESCRIPTION, arena));
     }
     if (e == ERR_NONE) {
-        e = summarize_partition(page, &description, entry);
+        e = summarize_history(page, &history, entry);
     }
     out->problem_count = page->problems.total_count;
     return is_unreadable(e) ? ERR_NONE : e;
@@ -394,6 +440,7 @@ void backup_describe(const struct remote_call *call, const struct describe_backu
                                                     : KAFKA_KAFKA_STORAGE_ERROR;
         response->error_message = wire_str(arena_strdup(arena, page.text.text));
     }
+    response->knows_points = true;
     response->key_prefix = wire_str(page.location.key_prefix);
     object_listing_free(&page.folders);
     arena_free(&page.shared_arena);

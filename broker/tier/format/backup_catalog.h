@@ -11,10 +11,11 @@ struct describe_backup_response;
 struct describe_backup_response_topic;
 struct remote_call;
 
-/* Describes location->topic_id from `cluster` (which may be NULL) and from the description of its
- * last described partition, whichever is newer. Returns ERR_NOT_FOUND if neither has the topic. */
+/* Describes location->topic_id from `cluster` (which may be empty) and from the description of its
+ * last described partition, whichever is newer but not after `at_ms` (see struct backup_selection).
+ * Returns ERR_NOT_FOUND if neither has the topic. */
 enum err backup_read_topic(const struct remote_call *call, const struct backup_location *location,
-                           const struct backup_cluster *cluster,
+                           const struct backup_cluster *cluster, int64_t at_ms,
                            struct describe_backup_response_topic *topic,
                            struct backup_problems *problems, struct arena *arena,
                            struct err_text *text);

@@ -9,6 +9,7 @@
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
 
+#define ARCHIVE_PREFIX  "archive-"
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 
 enum {
@@ -58,6 +59,39 @@ static bool parse_version(const char *name, struct backup_cursor *version)
     return strspn(slot, "0123456789") == SLOT_DIGITS && slot[SLOT_DIGITS] == '\0';
 }
 
+int64_t backup_version_epoch(const char *name)
+{
+    struct backup_cursor version;
+    return parse_version(name, &version) ? version.epoch : -1;
+}
+
+char *backup_archive_name(int32_t epoch, int32_t generation, int64_t time_ms, struct arena *arena)
+{
+    return arena_printf(arena, ARCHIVE_PREFIX "%" PRId32 "-%" PRId32 "-%" PRId64, epoch, generation,
+                        time_ms);
+}
+
+int64_t backup_archive_epoch(const char *name)
+{
+    int length = 0;
+    (void)sscanf(name, ARCHIVE_PREFIX "%*10[0-9]-%*10[0-9]-%*19[0-9]%n", &length);
+    return length > 0 && name[length] == '\0' ? strtoll(name + strlen(ARCHIVE_PREFIX), NULL, 10)
+                                              : -1;
+}
+
+char *backup_archive_key(const struct backup_location *location, struct wire_str name,
+                         struct arena *arena)
+{
+    return arena_printf(arena, "%s%.*s", backup_folder(location, BACKUP_OF_DESCRIPTION, arena),
+                        name.size, name.data);
+}
+
+bool backup_names_archive(const struct backup_partition *description, const char *name)
+{
+    return ARRAY_ANY(archive, description->archives.items, description->archives.count,
+                     wire_str_is(archive->object, name));
+}
+
 static bool is_earlier_pair(const struct backup_cursor *a, const struct backup_cursor *b)
 {
     return a->epoch != b->epoch ? a->epoch < b->epoch : a->slot / 2 < b->slot / 2;
@@ -95,6 +129,34 @@ static bool is_valid_segment(const struct backup_partition_segment *segment)
     return is_valid;
 }
 
+static bool is_valid_time(int64_t time_ms)
+{
+    return is_within(time_ms, 0, INT64_MAX / 2);
+}
+
+/* The name becomes part of a key that is deleted. */
+static bool is_valid_archive(const struct backup_partition_archive *archive)
+{
+    LOCAL_ARENA(arena);
+    const char *name = wire_str_dup(&arena, archive->object);
+    return (backup_archive_epoch(name) >= 0 || backup_version_epoch(name) >= 0) &&
+           archive->point_count > 0 && is_valid_time(archive->first_ms) &&
+           is_valid_time(archive->time_ms) && is_valid_time(archive->replaced_ms) &&
+           is_valid_time(archive->serves_until_ms) &&
+           (!archive->precedes_loss || archive->cause == ARCHIVE_DIVERGED);
+}
+
+static bool is_valid_history(const struct backup_partition *partition)
+{
+    return is_within(partition->generation, 0, INT32_MAX - 1) &&
+           is_valid_time(partition->unread_since_ms) &&
+           ARRAY_ALL(point, partition->points.items, partition->points.count,
+                     is_valid_time(point->time_ms) && point->end_offset <= partition->end_offset &&
+                         is_within(point->log_start_offset, 0, point->end_offset)) &&
+           ARRAY_ALL(archive, partition->archives.items, partition->archives.count,
+                     is_valid_archive(archive));
+}
+
 /* Clients choose the producer ids in their batches, so those can have any value. */
 static bool is_valid_partition(const struct backup_partition *partition, int32_t index)
 {
@@ -116,13 +178,16 @@ static bool is_valid_description(const struct wire_message *type, const void *de
                                  int32_t partition)
 {
     if (type == &wire_backup_partition) {
-        return is_valid_partition(description, partition);
+        return is_valid_partition(description, partition) && is_valid_history(description);
     }
     if (type == &wire_backup_owner) {
         return is_within(((const struct backup_owner *)description)->generation, 0, INT64_MAX - 1);
     }
     const struct backup_cluster *cluster = description;
     return cluster->time_ms >= 0 &&
+           ARRAY_ALL(topic, cluster->deleted_topics.items, cluster->deleted_topics.count,
+                     is_within(topic->partition_count, 1, BACKUP_PARTITIONS_MAX) &&
+                         !uuid_is_zero(&topic->topic_id)) &&
            ARRAY_ALL(topic, cluster->topics.items, cluster->topics.count,
                      is_valid_topic(topic->name, topic->partition_count) &&
                          !uuid_is_zero(&topic->topic_id) && topic->max_leader_epoch < INT32_MAX);
@@ -207,7 +272,8 @@ static enum err delete_versions(const struct remote_call *call, const char *fold
     for (size_t i = 0; e == ERR_NONE && i < listing->count; i++) {
         const char *name = listing->entries[i].name;
         struct backup_cursor version;
-        if (parse_version(name, &version) && is_earlier_pair(&version, first_kept)) {
+        if (parse_version(name, &version) && is_earlier_pair(&version, first_kept) &&
+            version.epoch >= first_kept->unread_epoch) {
             e = object_store_delete(&call->objects,
                                     arena_printf(&listing->names, "%s%s", folder, name), text);
         }
@@ -268,6 +334,101 @@ enum err backup_write(const struct remote_call *call, const struct backup_locati
     return e;
 }
 
+/* Deletes the archives of the description's epochs that it does not name. */
+static enum err delete_unnamed_archives(const struct remote_call *call, const char *folder,
+                                        struct object_listing *listing,
+                                        const struct backup_partition *description,
+                                        struct err_text *text)
+{
+    FOR_EACH(entry, listing->entries, listing->count) {
+        if (is_within(backup_archive_epoch(entry->name), MAX(description->first_epoch, 0),
+                      description->leader_epoch) &&
+            !backup_names_archive(description, entry->name)) {
+            RETURN_IF_ERROR(object_store_delete(
+                &call->objects, arena_printf(&listing->names, "%s%s", folder, entry->name), text));
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err backup_delete_archives(const struct remote_call *call,
+                                const struct backup_location *location,
+                                const struct backup_partition *old,
+                                const struct backup_partition *stored, bool lists,
+                                struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    FOR_EACH_ITEM(archive, old->archives) {
+        if (!backup_names_archive(stored, wire_str_dup(&arena, archive->object))) {
+            RETURN_IF_ERROR(object_store_delete(
+                &call->objects, backup_archive_key(location, archive->object, &arena), text));
+        }
+    }
+    if (!lists) {
+        return ERR_NONE;
+    }
+    struct object_listing listing;
+    const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
+    enum err e = object_store_list(&call->objects, folder, &listing, text);
+    if (e != ERR_NONE) {
+        return e == ERR_ACCESS && !stored->has_target ? ERR_NONE : e;
+    }
+    e = delete_unnamed_archives(call, folder, &listing, stored, text);
+    object_listing_free(&listing);
+    return e;
+}
+
+enum err backup_write_archive(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *archive, struct err_text *text)
+{
+    ASSERT(archive->archives.count == 1);
+    LOCAL_ARENA(arena);
+    struct backup_header header = {.cluster_id = wire_str(location->cluster_id),
+                                   .topic_id = location->topic_id,
+                                   .partition = location->partition,
+                                   .epoch = -1};
+    return put_description(call,
+                           backup_archive_key(location, archive->archives.items->object, &arena),
+                           &wire_backup_partition, &header, archive, text);
+}
+
+static bool is_header_of(const struct backup_header *header, const struct backup_location *location)
+{
+    return wire_str_is(header->cluster_id, location->cluster_id) &&
+           uuid_equal(&header->topic_id, &location->topic_id) &&
+           header->partition == location->partition;
+}
+
+enum err backup_read_archive(const struct remote_call *call, const struct backup_location *location,
+                             struct wire_str name, struct backup_partition *archive,
+                             struct arena *arena, struct err_text *text)
+{
+    struct backup_header header = {0};
+    const char *key = backup_archive_key(location, name, arena);
+    RETURN_IF_ERROR(
+        get_description(call, key, &wire_backup_partition, &header, archive, arena, text));
+    bool has_name = header.epoch >= 0
+                        ? header.epoch == backup_version_epoch(wire_str_dup(arena, name))
+                        : backup_names_archive(archive, wire_str_dup(arena, name));
+    return has_name && is_header_of(&header, location)
+               ? ERR_NONE
+               : ERR_FAIL(text, ERR_UNSUPPORTED,
+                          "%s was written under another key; put the right object back", key);
+}
+
+void backup_copy_description(struct backup_partition *description, struct arena *arena)
+{
+    LOCAL_WIRE_OUT(out);
+    enum err e = wire_encode(&wire_backup_partition, BACKUP_VERSION, description, &out);
+    ASSERT(e == ERR_NONE);
+    struct wire_in in =
+        wire_in_of(arena_dup(arena, out.bytes.data, out.bytes.size), out.bytes.size);
+    e = wire_decode_within(&wire_backup_partition, BACKUP_VERSION, &in, description, arena,
+                           SIZE_MAX / 2);
+    ASSERT(e == ERR_NONE);
+}
+
 enum err backup_delete(const struct remote_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text)
 {
@@ -276,6 +437,10 @@ enum err backup_delete(const struct remote_call *call, const struct backup_locat
     struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err e = object_store_list(&call->objects, folder, &listing, text);
+    if (e == ERR_NONE) {
+        struct backup_partition none = {.leader_epoch = (int32_t)MIN(max_epoch, INT32_MAX)};
+        e = delete_unnamed_archives(call, folder, &listing, &none, text);
+    }
     if (e == ERR_NONE) {
         e = delete_versions(call, folder, &listing, &end, text);
     }
@@ -303,6 +468,7 @@ struct version_search {
     struct arena *arena;
     struct backup_cursor newest; /* Its epoch is -1 until an intact version is found. */
     bool has_missing_version;
+    struct backup_names names;
     struct err_text text;
 };
 
@@ -316,10 +482,8 @@ static enum err read_version(struct version_search *search, const char *key,
     struct backup_header header = {0};
     enum err e = get_description(search->call, key, type, &header, description, search->arena,
                                  &search->text);
-    if (e == ERR_NONE && (!wire_str_is(header.cluster_id, location->cluster_id) ||
-                          !uuid_equal(&header.topic_id, &location->topic_id) ||
-                          header.partition != location->partition ||
-                          header.epoch != version.epoch || header.slot != version.slot)) {
+    if (e == ERR_NONE && (!is_header_of(&header, location) || header.epoch != version.epoch ||
+                          header.slot != version.slot)) {
         e = ERR_FAIL(&search->text, ERR_UNSUPPORTED, "%s was written under another key; remove it",
                      key);
     }
@@ -354,6 +518,10 @@ static enum err search_versions(struct version_search *search)
     const char *folder = backup_folder(search->location, BACKUP_OF_DESCRIPTION, search->arena);
     enum err e = object_store_list(&search->call->objects, folder, &listing, &search->text);
     int read_count = 0;
+    ITEMS_RESERVE(search->arena, search->names, listing.count);
+    FOR_EACH(entry, listing.entries, listing.count) {
+        search->names.items[search->names.count++] = arena_strdup(search->arena, entry->name);
+    }
     size_t max_bytes = search->arena->used_bytes + BACKUP_DECODED_MAX_BYTES;
     for (size_t i = listing.count; e == ERR_NONE && i-- > 0;) {
         const char *name = listing.entries[i].name;
@@ -379,6 +547,15 @@ enum err backup_read(const struct remote_call *call, const struct backup_locatio
                      void *description, struct backup_problems *problems, struct arena *arena,
                      struct err_text *text)
 {
+    return backup_read_and_list(call, location, description, &(struct backup_names){0}, problems,
+                                arena, text);
+}
+
+enum err backup_read_and_list(const struct remote_call *call,
+                              const struct backup_location *location, void *description,
+                              struct backup_names *names, struct backup_problems *problems,
+                              struct arena *arena, struct err_text *text)
+{
     struct version_search search = {.has_missing_version = true};
     enum err e = ERR_NONE;
     /* A new writer may delete the listed versions before they are read. */
@@ -388,6 +565,7 @@ enum err backup_read(const struct remote_call *call, const struct backup_locatio
         e = search_versions(&search);
     }
     *problems = search.problems;
+    *names = search.names;
     if (e != ERR_NONE) {
         err_set(text, "%s", search.text.text);
     }

@@ -39,6 +39,7 @@ struct backup_cursor {
     int64_t epoch;
     int64_t sequence;
     int32_t slot;
+    int64_t unread_epoch; /* The versions of lower epochs were never read, and are not deleted. */
     bool is_settled; /* The last put succeeded, and the versions of earlier writers are deleted. */
 };
 
@@ -50,7 +51,7 @@ struct backup_cursor {
  * that backup_read() would reject. */
 enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text);
-/* Deletes the versions up to `max_epoch`, oldest first. Returns ERR_ACCESS if listing is denied. */
+/* Deletes the versions and archives up to `max_epoch`. Returns ERR_ACCESS if listing is denied. */
 enum err backup_delete(const struct remote_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text);
 
@@ -74,6 +75,45 @@ void backup_add_problem(struct backup_problems *problems,
 enum err backup_read(const struct remote_call *call, const struct backup_location *location,
                      void *description, struct backup_problems *problems, struct arena *arena,
                      struct err_text *text);
+
+struct backup_names {
+    const char **items;
+    int32_t count;
+};
+
+/* Like backup_read(), but also sets `names` to those in the folder, even without a version. */
+enum err backup_read_and_list(const struct remote_call *call,
+                              const struct backup_location *location, void *description,
+                              struct backup_names *names, struct backup_problems *problems,
+                              struct arena *arena, struct err_text *text);
+
+/* An archive is a partition's former description, under a name that is never used for other points.
+ * `epoch` is its writer's. These five functions do not block. */
+char *backup_archive_name(int32_t epoch, int32_t generation, int64_t time_ms, struct arena *arena);
+char *backup_archive_key(const struct backup_location *location, struct wire_str name,
+                         struct arena *arena);
+bool backup_names_archive(const struct backup_partition *description, const char *name);
+/* These return the writer's epoch, or -1 for the name of another kind of object. */
+int64_t backup_archive_epoch(const char *name);
+int64_t backup_version_epoch(const char *name);
+/* Stores a result of backup_history_advance() with one put. */
+enum err backup_write_archive(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *archive, struct err_text *text);
+/* Takes one get. Returns ERR_NOT_FOUND, ERR_CORRUPT or ERR_UNSUPPORTED if the object is unusable.
+ */
+enum err backup_read_archive(const struct remote_call *call, const struct backup_location *location,
+                             struct wire_str name, struct backup_partition *archive,
+                             struct arena *arena, struct err_text *text);
+/* Deletes the archives that `stored`, which has just replaced `old`, no longer names. With `lists`,
+ * also those that interrupted writers of the same history have left, unless listing is denied. */
+enum err backup_delete_archives(const struct remote_call *call,
+                                const struct backup_location *location,
+                                const struct backup_partition *old,
+                                const struct backup_partition *stored, bool lists,
+                                struct err_text *text);
+/* Makes a description that could be encoded point only into `arena`. Does not block. */
+void backup_copy_description(struct backup_partition *description, struct arena *arena);
 
 /* The ownership marker of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it

@@ -31,7 +31,7 @@
 enum remote_segment_state {
     REMOTE_COPY_STARTED,
     REMOTE_COPY_FINISHED,
-    REMOTE_DELETE_STARTED,
+    REMOTE_DELETE_STARTED, /* The log has released it. Recovery points may keep its objects. */
     REMOTE_DELETE_FINISHED /* The segment is forgotten. */
 };
 
@@ -60,8 +60,9 @@ struct remote_segment {
     bool txn_index_is_empty;
     /* The state is COPY_FINISHED, and the topic still has the records that say so. */
     bool is_recorded;
-    uint8_t presence;            /* enum remote_presence */
-    int32_t upload_epoch;        /* The leader epoch in which this process uploaded it, or -1. */
+    bool was_finished;    /* This process has seen it go from COPY_FINISHED to DELETE_STARTED. */
+    uint8_t presence;     /* enum remote_presence */
+    int32_t upload_epoch; /* The leader epoch in which this process uploaded it, or -1. */
     int64_t upload_clean_offset; /* The log's highest clean offset when that copy began. */
 };
 

@@ -366,6 +366,7 @@ void remote_segments_update(struct metadata_partition *source, const struct remo
         struct remote_segment *segment = &entry->segment;
         if (segment->state == REMOTE_COPY_FINISHED && update->state == REMOTE_DELETE_STARTED) {
             note_deletion(log, source, segment);
+            segment->was_finished = true;
         }
         if (segment->is_recorded && update->state == REMOTE_COPY_FINISHED &&
             segment->presence == REMOTE_PRESENT &&

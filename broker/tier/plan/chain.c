@@ -15,8 +15,6 @@
 #include "broker/tier/plan/plan.h"
 
 enum {
-    /* A full store accepts no description until something is deleted. */
-    PROTECTION_MAX_MS = 600000,
     /* Copies also overlap for harmless reasons, which a follower cannot recognize. */
     OVERLAP_WAIT_MAX_MS = 86400000
 };
@@ -249,7 +247,7 @@ struct chain_plan chain_plan(const struct tier_view *view)
 bool chain_protects(const struct tier_view *view, const struct remote_segment *segment)
 {
     if (view->backup.is_tracked && segment->end_offset < view->log.start &&
-        view->now_ms - view->backup.current_ms >= PROTECTION_MAX_MS) {
+        view->now_ms - view->backup.current_ms >= TIER_PROTECTION_MAX_MS) {
         return false;
     }
     return !view->backup.is_tracked || !view->backup.is_written ||

@@ -15,7 +15,7 @@
 enum tier_mode {
     /* Without a replica. */
     TIER_MODE_DETACHED, /* This broker has not seen the topic's removal, and must not assume it. */
-    TIER_MODE_HELD,     /* It has seen the topic deleted, but an undelete needs the segments. */
+    TIER_MODE_HELD,     /* It has seen the topic deleted, but an undelete or restore may follow. */
     TIER_MODE_ORPHAN,   /* It has seen the topic deleted for good, or its tiering turned off. */
     /* With a replica. */
     TIER_MODE_ATTACHED,    /* No review has chosen the mode yet. */

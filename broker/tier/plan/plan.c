@@ -139,9 +139,14 @@ static void plan_deletions(const struct tier_view *view, struct deletion_plan *p
         if (!retention_is_obsolete(view, *segment)) {
             continue;
         }
+        bool is_referenced = retention_is_referenced(view, *segment);
+        if (is_referenced && (*segment)->state == REMOTE_DELETE_STARTED) {
+            continue;
+        }
         plan->obsolete_segments++;
         plan->obsolete_bytes += (*segment)->size_bytes;
         if (plan->count < TIER_BATCH_SEGMENTS) {
+            plan->keeps_objects[plan->count] = is_referenced;
             plan->segments[plan->count++] = *segment;
         }
     }

@@ -33,6 +33,7 @@ struct upload_plan {
 
 struct deletion_plan {
     const struct remote_segment *segments[TIER_BATCH_SEGMENTS]; /* The first obsolete ones. */
+    bool keeps_objects[TIER_BATCH_SEGMENTS]; /* That segment is only released from the log. */
     size_t count;
     int64_t obsolete_segments; /* Including the later ones. */
     int64_t obsolete_bytes;
@@ -71,7 +72,7 @@ bool chain_protects(const struct tier_view *view, const struct remote_segment *s
  * copies have replaced it. */
 bool chain_is_outdated_copy(const struct tier_view *view, const struct remote_segment *segment);
 
-/* retention.c. All but the last require a replica. */
+/* retention.c. All but the last two require a replica. */
 /* Returns view->summary with current values, except for the obsolete segments. */
 struct remote_summary retention_summarize(const struct tier_view *view);
 /* Returns the offset after the records that are known to have been deleted from remote storage. */
@@ -79,8 +80,10 @@ int64_t retention_deleted_end(const struct tier_view *view);
 /* Returns the log start offset that the leader should have, which is never below the current one or
  * retention_deleted_end(). `local_expired_end` is the result of log_expired_end(). */
 int64_t retention_plan_start(const struct tier_view *view, int64_t local_expired_end);
-/* Returns true if the segment should be deleted. Requires view->may_delete. */
+/* Returns true if the log no longer needs the segment. Requires view->may_delete. */
 bool retention_is_obsolete(const struct tier_view *view, const struct remote_segment *segment);
+/* Returns true if a recovery point or a borrower may need the objects of an obsolete segment. */
+bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment);
 
 /* borrowing.c */
 /* Returns true if the finished segment's objects belong to the source of a restore. */

@@ -2,7 +2,8 @@
  *
  * Happy path: retention.ms and retention.bytes advance the leader's log start offset past whole
  * remote segments. A segment below that offset is obsolete, as is every segment of a topic that was
- * deleted or is no longer tiered (an orphan).
+ * deleted or is no longer tiered (an orphan). Its objects stay until no recovery point and no
+ * borrower needs them either.
  *
  * Failure modes:
  * - A predecessor has deleted segments above this leader's log start offset, which moves past them.
@@ -14,6 +15,7 @@
  *   deletion, replicas could otherwise rely on it.
  *
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
+#include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
 
 /* Returns the offset after the segment's last record in the replica's lineage, or -1 if the segment
@@ -190,4 +192,19 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
     bool counts_local = view->log.config->remote_copy_disabled || !may_still_finish;
     return remote_segment_is_redundant(view->remote, segment, view->log.lineage, start,
                                        counts_local ? view->log.local_start : INT64_MAX);
+}
+
+bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment)
+{
+    struct wire_bytes key = segment->custom_metadata;
+    if (key.size > 0 &&
+        remote_objects_is_borrowed((struct slice){.data = key.data, .size = (size_t)key.size})) {
+        return false; /* Its objects are not this partition's to keep or to delete. */
+    }
+    /* A point names an unfinished copy only if the metadata has lost the record of its end. */
+    bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
+    bool is_lent = segment->start_offset < view->lent.end_offset &&
+                   segment->end_offset >= view->lent.start_offset;
+    bool is_unknown = tier_mode_has_replica(view->mode) && !view->backup.knows_needed;
+    return is_needed || (segment->state != REMOTE_COPY_STARTED && (is_lent || is_unknown));
 }

@@ -6,6 +6,7 @@
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/tier/format/backup_history.h"
 #include "broker/tier/metadata/remote_metadata.h"
 #include "broker/tier/plan/mode.h"
 #include "broker/tier/tier.h"
@@ -14,6 +15,9 @@ enum {
     /* How long a request of another broker is assumed to remain in transit after that broker has
      * stopped sending. */
     TIER_TRANSIT_MS = 10000,
+    /* A full store accepts no description until something is deleted. After this long, a
+     * description that cannot be replaced protects only what its successor would. */
+    TIER_PROTECTION_MAX_MS = 600000,
     /* The most segments that one deletion covers, and the most unfinished copies that a partition
      * tracks. */
     TIER_BATCH_SEGMENTS = 100
@@ -101,6 +105,14 @@ struct backup_facts {
     struct uuid partial_copy_id;
     int64_t partial_copy_bytes;
     int64_t copy_offset;
+    bool knows_needed;
+    struct history_segments needed;
+};
+
+/* The offsets that restored topics of this cluster may read from the partition's segments. */
+struct lent_range {
+    int64_t start_offset;
+    int64_t end_offset;
 };
 
 enum tier_role {
@@ -118,6 +130,7 @@ struct tier_view {
     int64_t timestamp_ms; /* See env_timestamp_ms(). */
     /* This broker is a leader with a session, or owns the orphan. Otherwise nothing is deleted. */
     bool may_delete;
+    struct lent_range lent; /* Set if may_delete is. */
     const struct unfinished_copy *unfinished;
     size_t unfinished_count;
     int64_t committed_write_ms; /* See this field in struct tiered_partition. */

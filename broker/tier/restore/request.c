@@ -6,6 +6,7 @@
  * Failure modes: any error ends the request, and only the last step changes anything. */
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_points.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
@@ -82,7 +83,8 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
     struct backup_extent extent = {0};
     const char *problem = NULL;
     plan->source = locate_source(topic, topic->source_topic_id, partition, arena);
-    enum err e = backup_read(call, &plan->source, found, &problems, arena, text);
+    enum err e = backup_read_point(call, &plan->source, (struct backup_selection){topic->at_ms, -1},
+                                   found, &problems, arena, text);
     if (e == ERR_NONE) {
         /* Listings take most of a restore's time. Such a topic was created only after they passed.
          */
@@ -97,6 +99,9 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
         e = ERR_NONE;
     }
     RETURN_IF_ERROR(e);
+    if (topic->on_gap == RESTORE_GAP_FAIL) {
+        backup_suggest_point(call, &plan->source, topic->at_ms, &problems, arena);
+    }
     problem = problems.count > 0 ? problems.items[0].message.data : problem;
     if (problem != NULL && topic->on_gap == RESTORE_GAP_FAIL) {
         return ERR_FAIL(text, ERR_CORRUPT, "partition %d: %s; put the object back, or use --on-gap",
@@ -177,8 +182,8 @@ static void read_source_topic(void *task, struct env_fs *fs)
     if (job->error != ERR_NONE && job->error != ERR_CORRUPT) {
         return;
     }
-    enum err e = backup_read_topic(&call, &source, &cluster, &found, &(struct backup_problems){0},
-                                   &r->arena, &text);
+    enum err e = backup_read_topic(&call, &source, &cluster, r->topic.at_ms, &found,
+                                   &(struct backup_problems){0}, &r->arena, &text);
     if (e != ERR_NONE) {
         job->error = ERR_FAIL(&job->text, e, "cannot read the topic's description: %s", text.text);
         return;
@@ -361,6 +366,7 @@ struct restore_request *restore_request_start(struct tier *tier,
                                 .cluster_id = r->body.cluster_id,
                                 .source_topic_id = r->body.topic_id,
                                 .started_ms = env_timestamp_ms(tier->env),
+                                .at_ms = MAX(r->body.at_ms, 0),
                                 .on_gap = r->body.on_gap,
                                 .skip_groups = r->body.skip_groups};
     start_request_jobs(r, body != NULL ? &read : &claim, 1);

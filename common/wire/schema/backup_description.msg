@@ -10,6 +10,7 @@ data backup_header versions 0 flexible 0- key 20000
   slot int32 0-
   sequence int64 0-
 
+# The untagged fields are the newest recovery point, which is all that release 0.10.0 reads.
 data backup_partition versions 0 flexible 0- key 20001
   time_ms int64 0-
   topic string 0-
@@ -34,6 +35,7 @@ data backup_partition versions 0 flexible 0- key 20001
     outcome int8 0-  # enum backup_outcome
   # The valid chain, by ascending valid_end. A segment supplies the offsets from the previous valid_end
   # (or the log start offset) to its own. If it starts later than that, the chain has a gap.
+  # Earlier points may need segments that end at or below the log start offset.
   segments []segment 0-
     id uuid 0-
     start_offset int64 0-
@@ -46,6 +48,41 @@ data backup_partition versions 0 flexible 0- key 20001
     epochs []epoch 0-  # At least one, ascending.
       leader_epoch int32 0-
       offset int64 0-
+    first_generation int32 0- tag 10000 0-  # The archives from this generation on name the segment too.
+  metadata_offset int64 0- tag 10000 0-  # Of the writer's image. It orders a point and a purge.
+  has_target bool 0- tag 10001 0-  # Otherwise the newest point is not kept once it is replaced.
+  generation int32 0- tag 10002 0-  # Rises whenever the earlier points move to an archive.
+  points []point 0- tag 10003 0-  # The earlier points of this generation, oldest first. Each is a part of the chain.
+    time_ms int64 0-
+    replaced_ms int64 0-  # The history counts from this time.
+    metadata_offset int64 0-
+    log_start_offset int64 0-
+    end_offset int64 0-
+    is_tiered bool 0-
+    open_transactions []transaction 0-
+    configs []config 0- null 0-  # Null if they equal the next point's.
+  # By ascending generation. An archive is a former description in an object that is never changed.
+  archives []archive 0- tag 10004 0-
+    object string 0-  # Its name in this description's folder.
+    generation int32 0-
+    cause int8 0-  # enum backup_archive_cause
+    precedes_loss bool 0-  # The next leader lacked its last records, so only a purge removes it.
+    point_count int32 0-
+    first_ms int64 0-  # The time of its oldest point,
+    time_ms int64 0-  # and of its newest.
+    replaced_ms int64 0-
+    serves_until_ms int64 0-  # Later than replaced_ms if the next archives were thinned out. The history counts from here.
+    metadata_offset int64 0-
+    log_start_offset int64 0-  # The lowest of its points.
+    end_offset int64 0-
+  archived_segments []reference 0- tag 10005 0-  # Those that have left the chain, but which archives name.
+    id uuid 0-
+    size_bytes int32 0-
+    first_generation int32 0-
+    last_generation int32 0-
+  # The leader of this epoch found no description, so the history knows nothing of earlier leaders' objects.
+  first_epoch int32 0- tag 10006 0-
+  unread_since_ms int64 0- tag 10007 0-  # When that was, as long as their segments are kept. Otherwise 0.
 
 data backup_cluster versions 0 flexible 0- key 20002
   time_ms int64 0-
@@ -89,6 +126,10 @@ data backup_cluster versions 0 flexible 0- key 20002
     table string 0-
     key string 0-
     text string 0-
+  deleted_topics []deleted_topic 0- tag 10010 0-  # Those whose recovery points are kept.
+    topic_id uuid 0-
+    partition_count int32 0-
+    deleted_ms int64 0-
 
 data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-

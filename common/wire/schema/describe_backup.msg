@@ -10,6 +10,9 @@ request describe_backup_request versions 0 flexible 0- key 20005
   topic_id uuid 0-  # Required for BACKUP_PARTITIONS.
   verify bool 0-  # BACKUP_PARTITIONS: also check each segment's manifest and sizes, with one request.
   cursor int32 0-  # 0, or the previous next_cursor. Pages can shift while the source cluster is running.
+  at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
+  lists_points bool 0- tag 10011 0-  # BACKUP_PARTITIONS: also read the archives, and fill `points`.
+  skips_objects bool 0- tag 10012 0-  # BACKUP_PARTITIONS: do not look for the segments' objects.
 response describe_backup_response versions 0 flexible 0- key 20005
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -59,6 +62,19 @@ response describe_backup_response versions 0 flexible 0- key 20005
     problem_count int32 0-  # Including those that are not listed.
     leader_epoch int32 0- tag 20 0- default -1  # In which the description was written.
     last_epoch int32 0- tag 21 0- default -1  # The leader epoch of the last record.
+    # These describe the whole history, whichever point is selected.
+    point_count int64 0- tag 10010 0-
+    oldest_point_ms int64 0- tag 10011 0-
+    stored_bytes int64 0- tag 10012 0-  # The segments that any point needs, each counted once.
+    loss_point_ms int64 0- tag 10013 0-  # The time of the last point before the latest loss, or 0.
+    metadata_offset int64 0- tag 10014 0-  # The partition has applied the purges up to this offset.
+    points []point 0- tag 10015 0-  # Oldest first, and at most 100,000.
+      time_ms int64 0-
+      log_start_offset int64 0-
+      end_offset int64 0-
+      size_bytes int64 0-
+      precedes_loss bool 0-
+      purged_after_ms int64 0-  # A purge with a later time gives it up. The points of an archive go together.
   groups []group 0-
     group_id string 0-
     offsets []offset 0-
@@ -80,3 +96,4 @@ response describe_backup_response versions 0 flexible 0- key 20005
       entity_name string 0- null 0-
     key string 0-
     value float64 0-
+  knows_points bool 0- tag 10010 0-  # False in release 0.10.0, which ignores the request's tagged fields.

@@ -24,6 +24,7 @@ response describe_restores_response versions 0 flexible 0- key 20007
     clamped_offset_count int32 0-  # those of them that were lowered to the partition's end,
     kept_offset_count int32 0-  # and those that were not restored because the group has another one.
     error_message string 0-  # Why restoring the offsets is failing, or empty. It is retried.
+    at_ms int64 0- tag 10010 0-  # As in the RestoreTopic request.
     partitions []partition 0-  # One for each. Leaders report every few seconds.
       partition int32 0-
       is_done bool 0-

@@ -3,6 +3,7 @@
 # A topic is listed as soon as DeleteTopics has succeeded, or never. At most 8192 topics are held.
 request list_deleted_topics_request versions 0 flexible 0- key 20010
   name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
+  includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the recovery points are left.
 response list_deleted_topics_response versions 0 flexible 0- key 20010
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -19,4 +20,7 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     lost_partition_count int32 0-
     deleted_by string 0-  # a principal
     deleted_ms int64 0-  # Unix time
-    expires_ms int64 0-  # Unix time
+    expires_ms int64 0-  # Unix time, or 0 if the topic is no longer held
+    backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time, or 0.
+    borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
+  backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.

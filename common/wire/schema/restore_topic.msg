@@ -23,6 +23,7 @@ request restore_topic_request versions 0 flexible 0- key 20006
   on_gap int8 0-  # enum restore_gap_policy
   skip_groups bool 0-  # Restores no committed offsets.
   validate_only bool 0-
+  at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
 response restore_topic_response versions 0 flexible 0- key 20006
   throttle_time_ms int32 0-
   error_code int16 0-

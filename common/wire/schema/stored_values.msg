@@ -41,6 +41,17 @@ data stored_block versions 0 flexible 0- key 20012
 data stored_part versions 0 flexible 0- key 20013
   data bytes 0-
 
+data stored_deleted_backup versions 0 flexible 0- key 20020
+  expires_ms int64 0-
+  deleted_ms int64 0-
+  name string 0-
+  partition_count int32 0-
+
+# See purge_backup.msg.
+data stored_purge versions 0 flexible 0- key 20021
+  metadata_offset int64 0-
+  before_ms int64 0-
+
 # describe_restores.msg explains the fields of the last two.
 data stored_restore versions 0 flexible 0- key 20014
   state int8 0-
@@ -60,6 +71,7 @@ data stored_restore versions 0 flexible 0- key 20014
   clamped_offset_count int32 0-
   kept_offset_count int32 0-
   error_message string 0-
+  at_ms int64 0- tag 10010 0-
 
 data stored_restore_progress versions 0 flexible 0- key 20015
   partition int32 0-

@@ -159,8 +159,12 @@ static bool adds_policy(const char *from, const char *to, const char *policy)
  * treated as the worst case. */
 static bool may_delete_records(const char *key, const char *from, const char *to)
 {
-    static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
-                                         "retention.hours", "deleted.topic.retention.ms"};
+    static const char *const bounds[] = {"retention.ms",
+                                         "retention.bytes",
+                                         "retention.minutes",
+                                         "retention.hours",
+                                         "deleted.topic.retention.ms",
+                                         "remote.backup.history.ms"};
     /* Strip the "log." prefix, so that broker configs match their topic-level names. */
     key += strncmp(key, "log.", 4) == 0 ? 4 : 0;
     if (strcmp(key, "cleanup.policy") == 0) {
@@ -232,6 +236,7 @@ static bool is_barnabasd_config(const char *key)
                                  "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
                                  "network.threads.min.load.percent remote.log.reader.cache.bytes "
                                  "deleted.topic.retention.ms remote.backup.interval.ms "
+                                 "remote.backup.history.ms remote.backup.target.ms "
                                  "metrics.detail remote.log.scrubber.interval.ms "
                                  "remote.log.scrubber.read.max.bytes.per.day "
                                  "self.healing.disk.mode self.healing.disk.threshold.percent "
@@ -248,6 +253,7 @@ const struct model_setting *alter_configs_find_topic_setting(const struct model_
 {
     static const struct model_setting unlisted[] = {
         {.name = "deleted.topic.retention.ms", .source = "default"},
+        {.name = "remote.backup.history.ms", .source = "default"},
         {.name = "remote.backup.target.ms", .source = "default"}};
     const struct model_setting *now = model_find_setting(s, key);
     return now != NULL

@@ -2,6 +2,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
+#include "broker/tier/format/remote_objects.h"
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -165,7 +166,7 @@ void disaster_run_rival(struct simulation *run, bool (*check_invariants)(void *r
         sim_store_totals(run->sim).has_late_requests) {
         return;
     }
-    enum err error = backup_write_owner(&(struct object_call){.store = &direct.store},
+    enum err error = backup_write_owner(&(struct remote_call){.objects.store = &direct.store},
                                         disaster_key_prefix(run), &rival, &text);
     ASSERT(error == ERR_NONE);
     sim_note(run->sim, "another cluster claims the prefix");

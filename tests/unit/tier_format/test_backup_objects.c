@@ -321,7 +321,7 @@ static void a_damaged_backup_is_not_an_empty_topic(void **state)
         .name = partition.topic, .topic_id = orders.topic_id, .partition_count = 1};
     struct backup_cluster cluster = {.topics = {&before_backup, 1}};
     struct describe_backup_response_topic topic;
-    assert_int_equal(backup_read_topic(&CALL, &orders, &cluster, &topic,
+    assert_int_equal(backup_read_topic(&CALL, &orders, &cluster, 0, &topic,
                                        &(struct backup_problems){0}, &arena, &text),
                      ERR_NONE);
     assert_true(topic.is_backed_up);

@@ -96,6 +96,12 @@ static const struct sample {
      "Message':'e'}"},
     {STORED_GROUP_CONFIG_RESERVE, "-1050", "User:ann", "300", "@v0:000000000000012c00",
      "{'number':300}"},
+    /* Release 0.10.0 does not have the tables below, so they have only one format. */
+    {STORED_DELETED_BACKUPS, "-1060", ID, "@v0:00000000000000090000000000000005026f0000000300",
+     "@v0:00000000000000090000000000000005026f0000000300",
+     "{'expiresMs':9,'deletedMs':5,'name':'o','partitionCount':3}"},
+    {STORED_BACKUP_PURGES, "-1061", ID, "@v0:000000000000032c000000000000000500",
+     "@v0:000000000000032c000000000000000500", "{'metadataOffset':812,'beforeMs':5}"},
 };
 
 struct raw_row {

@@ -1,0 +1,167 @@
+/* Happy path: the batch that deletes a topic also keeps its recovery points, until they expire or
+ * the topic is purged. A purge of an existing topic is a row that each partition's leader applies.
+ *
+ * Failure modes: a partition may have no leader for a long time, so that row stays as long as its
+ * topic. It names a metadata offset, because the leaders' clocks may be wrong. */
+#include "broker/controller/backup_rows.h"
+
+#include "broker/config/broker_config.h"
+#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/purge_backup.h"
+
+enum { PRUNED_BACKUPS_MAX = 2000, NAMED_BORROWERS_MAX = 20 };
+
+static int64_t backup_default_ms(const struct controller *controller, const char *name)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    return settings != NULL && settings_has_value(settings->values, name)
+               ? settings_long(settings->values, name)
+               : -1;
+}
+
+bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic)
+{
+    return internal_topic_by_name(topic->name) == NULL &&
+           strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) != 0 &&
+           backups_target_ms(image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name),
+                             backup_default_ms(controller, "remote.backup.target.ms")) > 0;
+}
+
+int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
+{
+    const struct image *image = controller->image;
+    return backup_rows_has_target(controller, topic)
+               ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
+                                    backup_default_ms(controller, "remote.backup.history.ms"))
+               : 0;
+}
+
+void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
+                              struct record_list *records)
+{
+    int64_t now_ms = env_retention_start_ms(controller->env);
+    struct stored_deleted_backup row = {.expires_ms =
+                                            now_ms + backup_rows_history_ms(controller, topic),
+                                        .deleted_ms = now_ms,
+                                        .name = wire_str(topic->name),
+                                        .partition_count = topic->partition_count};
+    stored_table_put(records, controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id),
+                     &row);
+}
+
+void backup_rows_prune(const struct controller *controller, struct record_list *records)
+{
+    const struct image *image = controller->image;
+    int count = 0;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+        if (row->number <= env_expiry_ms(controller->env) && count++ < PRUNED_BACKUPS_MAX) {
+            env_info(controller->env,
+                     "controller: giving up the recovery points of deleted topic id %s: "
+                     "remote.backup.history.ms has passed",
+                     row->key);
+            stored_table_delete(records, STORED_DELETED_BACKUPS, row->key);
+        }
+    }
+    FOR_EACH_ROW(row, image, STORED_BACKUP_PURGES, "") {
+        if (image_topic_by_id(image, &row->parts.topic_id) == NULL &&
+            !held_topic_exists(image, &row->parts.topic_id) && count++ < PRUNED_BACKUPS_MAX) {
+            stored_table_delete(records, STORED_BACKUP_PURGES, row->key);
+        }
+    }
+}
+
+struct borrower_ids {
+    struct uuid items[NAMED_BORROWERS_MAX];
+    int count;
+};
+
+static void collect_borrower(void *ctx, const struct borrower *borrower)
+{
+    struct borrower_ids *ids = ctx;
+    if (ids->count < NAMED_BORROWERS_MAX &&
+        !ARRAY_ANY(id, ids->items, ids->count, uuid_equal(id, &borrower->topic_id))) {
+        ids->items[ids->count++] = borrower->topic_id;
+    }
+}
+
+const char *backup_rows_name_borrowers(const struct restore_sources *sources,
+                                       const struct image *image, const struct uuid *id,
+                                       int32_t partition_count, struct arena *arena)
+{
+    struct borrower_ids ids = {0};
+    const char *names = "";
+    for (int32_t i = 0; i < partition_count && backups_is_source(sources, id); i++) {
+        backups_each_borrower(sources, image, id, i, collect_borrower, &ids);
+    }
+    FOR_EACH_ITEM(borrower, ids) {
+        restored_topic row;
+        if (stored_row_read(stored_table_find(image, STORED_RESTORES, UUID_TEXT(borrower)), arena,
+                            &row)) {
+            names = arena_printf(arena, "%s%s%.*s%s", names, names[0] != '\0' ? ", " : "",
+                                 row.name.size, row.name.data,
+                                 held_topic_exists(image, borrower) ? " (deleted and held)" : "");
+        }
+    }
+    return names;
+}
+
+DEFINE_REJECT(purge_backup)
+
+static enum kafka_error check_purge(const struct controller *controller,
+                                    const struct purge_backup_request *request,
+                                    struct err_text *text)
+{
+    const struct image *image = controller->image;
+    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
+                                            BARNABAS_LEVEL_VERSIONED_ROWS);
+    if (older >= 0) {
+        return ERR_FAIL(text, KAFKA_UNSUPPORTED_VERSION,
+                        "node %d runs Apache Kafka or a release without recovery points; upgrade "
+                        "or unregister it",
+                        (int)older);
+    }
+    if (backups_is_being_restored(image, &request->topic_id)) {
+        return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
+                        "a topic is being restored from this backup; wait for the restore, or "
+                        "delete that topic");
+    }
+    if (stored_table_room(image, STORED_BACKUP_PURGES) == 0 &&
+        !stored_table_has(image, STORED_BACKUP_PURGES, UUID_TEXT(&request->topic_id))) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "too many existing topics have had their backups purged; delete some");
+    }
+    return KAFKA_NONE;
+}
+
+void purge_backup_handle(struct controller *controller, struct api_call *call,
+                         struct record_list *records)
+{
+    const struct purge_backup_request *request = call->request;
+    struct purge_backup_response *response = call->response;
+    const struct image *image = controller->image;
+    const struct image_topic *topic = image_topic_by_id(image, &request->topic_id);
+    struct err_text text = {"the topic does not exist; for a deleted one, use `topic purge`"};
+    enum kafka_error error =
+        topic != NULL ? check_purge(controller, request, &text) : KAFKA_UNKNOWN_TOPIC_ID;
+    if (error != KAFKA_NONE) {
+        purge_backup_reject(call, error, arena_strdup(call->arena, text.text));
+        return;
+    }
+    struct stored_purge row = {image_offset(image) + 1, request->before_ms};
+    backups_index_sources(&controller->restore_sources, image);
+    response->metadata_offset = row.metadata_offset;
+    response->borrowers = wire_str(backup_rows_name_borrowers(
+        &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
+    if (!request->validate_only) {
+        stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+        controller_audit(
+            controller, call, "purged the earlier recovery points of topic %s%s", topic->name,
+            row.before_ms == INT64_MAX
+                ? ""
+                : arena_printf(call->arena, " before Unix time %lld ms", (long long)row.before_ms));
+    }
+}

@@ -1,0 +1,23 @@
+/* Keeps the rows of metadata/backups.h, and answers PurgeBackup. */
+#pragma once
+
+#include "broker/controller/controller_internal.h"
+#include "broker/metadata/backups.h"
+
+/* Returns true if the topic has a backup target, of its own or by default. */
+bool backup_rows_has_target(const struct controller *controller, const struct image_topic *topic);
+/* Returns for how many ms the topic's recovery points would outlast its deletion, which may be 0.
+ */
+int64_t backup_rows_history_ms(const struct controller *controller,
+                               const struct image_topic *topic);
+/* Adds the one record that keeps those points. The table must have room. */
+void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
+                              struct record_list *records);
+/* Adds the removal of some of the rows that have expired or have lost their topic. */
+void backup_rows_prune(const struct controller *controller, struct record_list *records);
+/* Returns the names of the first topics that borrow this one's segments, with commas, or "". */
+const char *backup_rows_name_borrowers(const struct restore_sources *sources,
+                                       const struct image *image, const struct uuid *id,
+                                       int32_t partition_count, struct arena *arena);
+
+HANDLERS(purge_backup);

@@ -1,0 +1,48 @@
+/* The committed facts that decide how long a backup's objects stay in the store.
+ *
+ * STORED_DELETED_BACKUPS has a row for each deleted topic whose recovery points are kept,
+ * STORED_BACKUP_PURGES the last purge of each existing topic, and STORED_RESTORES the topics that
+ * may borrow segments. Threading is as in image.h. */
+#pragma once
+
+#include "broker/metadata/stored_tables.h"
+
+/* These return a topic's effective remote.backup.target.ms (-1 for none) and
+ * remote.backup.history.ms. `configs` may be NULL. `default_ms` is the broker setting, or -1. */
+int64_t backups_target_ms(const struct image_configs *configs, int64_t default_ms);
+int64_t backups_history_ms(const struct image *image, const struct image_configs *configs,
+                           int64_t default_ms);
+
+/* Returns true if the topic is deleted, and a hold or its recovery points still need its objects.
+ */
+bool backups_keep_deleted(const struct image *image, const struct uuid *id);
+/* Returns true if an existing topic is being restored from this one. Takes time linear in the
+ * number of restored topics. */
+bool backups_is_being_restored(const struct image *image, const struct uuid *id);
+
+/* An index of the restored topics by their source. Start with a zeroed struct, and free `items`. */
+struct restore_sources {
+    struct restore_source {
+        struct uuid source_id;
+        struct uuid topic_id;
+    } * items;
+    size_t count;
+    struct uuid digest; /* Of the ids of the indexed rows. */
+};
+
+/* Makes the index match the image. It decodes the rows only if a restore has begun or gone. */
+void backups_index_sources(struct restore_sources *sources, const struct image *image);
+/* Returns true if any topic was restored from this one. */
+bool backups_is_source(const struct restore_sources *sources, const struct uuid *id);
+
+/* An existing or held topic that may need a partition's segments within these offsets. */
+struct borrower {
+    struct uuid topic_id;
+    int64_t start_offset;
+    int64_t end_offset; /* Exclusive. */
+};
+
+/* Visits the borrowers of a partition, including those that were restored from a borrower. */
+void backups_each_borrower(const struct restore_sources *sources, const struct image *image,
+                           const struct uuid *id, int32_t partition,
+                           void (*visit)(void *ctx, const struct borrower *borrower), void *ctx);

@@ -1,0 +1,65 @@
+/* Decides which recovery points a partition's description keeps. These functions do no I/O, and may
+ * run on any thread. schema/backup_description.msg explains the fields, and README.md the objects.
+ * Times are Unix times. */
+#pragma once
+
+#include "common/wire/backup.h"
+#include "common/wire/messages/backup_description.h"
+
+/* The generation of whatever was in the store before the history began. */
+enum { BACKUP_UNREAD_GENERATION = -1 };
+
+struct history_policy {
+    int64_t history_ms;  /* remote.backup.history.ms */
+    int64_t expiry_ms;   /* See env_expiry_ms(). */
+    int64_t replaced_ms; /* See env_retention_start_ms(). */
+    /* A purge gives up the points from before this metadata offset and this time. 0 if none. */
+    int64_t purge_offset;
+    int64_t purge_before_ms;
+    bool is_being_restored; /* A restore may be reading any point, so none is given up. */
+};
+
+/* Gives `next`, which has only a new newest point, the history of its predecessor `old`. That has a
+ * partition count of 0 if the store had no description. `has_loss` says that the log lacks records
+ * of `old`.
+ *
+ * Returns NULL, or a new archive that must be stored before `next`. Its only entry in `archives`
+ * describes itself. Both results point into `old` and `arena`. */
+struct backup_partition *backup_history_advance(const struct backup_partition *old, bool has_loss,
+                                                const struct history_policy *policy,
+                                                struct backup_partition *next, struct arena *arena);
+
+/* Returns true if the description should be written again only to give up points. */
+bool backup_history_is_due(const struct backup_partition *description,
+                           const struct history_policy *policy);
+
+/* Returns the point at `index`, from 0 for the oldest to description->points.count for the newest.
+ */
+struct backup_partition_point backup_history_point(const struct backup_partition *description,
+                                                   int32_t index);
+/* Returns the entry that would describe `description` as an archive, without a name or a cause. */
+struct backup_partition_archive
+backup_history_summarize(const struct backup_partition *description);
+/* Returns the leader epoch of the last offset that the chain supplies, or -1 without a segment. */
+int32_t backup_history_last_epoch(const struct backup_partition *description);
+
+/* Puts the segments of `older` that supply the offsets from `from_offset` up to the log start
+ * offset of `to` before those of `to`, which must all end above that offset. */
+void backup_history_prepend(struct backup_partition *to, const struct backup_partition *older,
+                            int64_t from_offset, struct arena *arena);
+
+/* Segments, sorted by id and without duplicates. */
+struct history_segments {
+    struct backup_partition_reference *items;
+    int32_t count;
+};
+
+/* Returns the segments that the description's points and archives need, in `arena`. */
+struct history_segments backup_history_segments(const struct backup_partition *description,
+                                                struct arena *arena);
+/* Returns NULL if there is no segment with this id. */
+const struct backup_partition_reference *backup_history_find(struct history_segments segments,
+                                                             const struct uuid *id);
+/* Makes the description keep these segments as those of BACKUP_UNREAD_GENERATION. */
+void backup_history_keep_unread(struct backup_partition *description,
+                                struct history_segments segments, struct arena *arena);
