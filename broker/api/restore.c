@@ -47,18 +47,23 @@ void api_restore_or_claim(struct request *request)
     }
 }
 
+/* Replaces the request's body, because a worker sees nothing else and cannot authorize. */
+struct restore_listing {
+    struct describe_restores_request body;
+    struct uuid *items;
+    size_t count;
+};
+
 static void list_restores(struct request *request, void *message)
 {
-    const struct describe_restores_request *body = request->body;
+    const struct restore_listing *listing = request->body;
     struct describe_restores_response *response = message;
     const struct image *image = request_image(request);
     struct arena *arena = &request->arena;
     struct wire_value topics =
         wire_value_field(wire_value_of(&wire_describe_restores_response, 0, response), "topics");
-    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
-        const struct uuid *id = &row->parts.topic_id;
-        bool is_wanted = uuid_is_zero(&body->topic_id) || uuid_equal(id, &body->topic_id);
-        const restored_topic *topic = is_wanted ? restores_get_topic(image, id, arena) : NULL;
+    FOR_EACH_ITEM(id, *listing) {
+        const restored_topic *topic = restores_get_topic(image, id, arena);
         if (topic == NULL) {
             continue;
         }
@@ -75,8 +80,31 @@ static void list_restores(struct request *request, void *message)
     }
 }
 
+/* The row and its messages also name the source. */
+static bool may_describe_restore(const struct request *request, const struct stored_row *row)
+{
+    LOCAL_ARENA(arena);
+    restored_topic topic;
+    return stored_row_read(row, &arena, &topic) &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic.name) &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic.source_name);
+}
+
 void api_describe_restores(struct request *request)
 {
+    const struct image *image = request_image(request);
+    struct restore_listing *listing = arena_alloc(&request->arena, sizeof *listing);
+    listing->body = *(const struct describe_restores_request *)request->body;
+    const struct uuid *wanted = &listing->body.topic_id;
+    bool sees_all = api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    ITEMS_RESERVE(&request->arena, *listing, stored_table_count(image, STORED_RESTORES));
+    FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
+        if ((uuid_is_zero(wanted) || uuid_equal(&row->parts.topic_id, wanted)) &&
+            (sees_all || may_describe_restore(request, row))) {
+            listing->items[listing->count++] = row->parts.topic_id;
+        }
+    }
+    request->body = listing;
     request_respond_from_image(request,
                                stored_table_count(request->api->image, STORED_RESTORED_PARTITIONS),
                                list_restores);

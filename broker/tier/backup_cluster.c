@@ -12,6 +12,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
+#include "broker/tier/format/backup_settings.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/held_topic.h"
@@ -270,6 +271,31 @@ static void add_rows(struct cluster_task *task)
     }
 }
 
+/* Runs on the event loop, which owns the broker's settings. */
+static void add_settings(struct cluster_task *task)
+{
+    const struct broker_settings *bs = task->cluster->tier->config.settings;
+    const struct image_configs *configs = image_configs(task->image, IMAGE_RESOURCE_BROKER, "");
+    struct backup_cluster *out = &task->content;
+    struct backup_settings settings = backup_settings_copy(bs, &task->arena);
+    backup_settings_save_cluster(&settings, out, &task->arena);
+    if (configs == NULL) {
+        return;
+    }
+    ITEMS_RESERVE(&task->arena, out->dynamic_defaults, configs->count);
+    FOR_EACH_ITEM(config, *configs) {
+        /* An unknown setting may be sensitive. A confirmed time says nothing about other clocks. */
+        const struct setting_def *def =
+            settings_table_resolve(settings_table_of(bs->values), config->key);
+        if (def != NULL && def->type != SETTING_PASSWORD &&
+            strcmp(def->name, "clock.confirmed.time.ms") != 0) {
+            out->dynamic_defaults.items[out->dynamic_defaults.count++] =
+                (struct backup_cluster_dynamic_default){wire_str(config->key),
+                                                        wire_str(config->value)};
+        }
+    }
+}
+
 static void describe_cluster(struct cluster_task *task)
 {
     const struct image *image = task->image;
@@ -438,6 +464,7 @@ static void submit_cluster_task(struct cluster_description *cluster)
     struct cluster_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->cluster = cluster;
     task->image = image_clone(tier->config.image);
+    add_settings(task);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
     task->content.time_ms = env_timestamp_ms(tier->env);
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);

@@ -12,6 +12,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_points.h"
+#include "broker/tier/format/backup_settings.h"
 #include "common/wire/messages/backup_description.h"
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
@@ -623,6 +624,8 @@ static void describe_partition(struct description_task *task)
         out->configs.items[i].name = wire_str(arena_strdup(arena, configs->items[i].key));
         out->configs.items[i].value = wire_str(arena_strdup(arena, configs->items[i].value));
     }
+    struct backup_settings settings = backup_settings_copy(partition->tier->config.settings, arena);
+    backup_settings_save_partition(&settings, out, arena);
     if (task->chain.count > 0 && open->count > 0) {
         out->open_transactions.items =
             arena_dup(arena, open->items, open->count * sizeof *open->items);

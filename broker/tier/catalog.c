@@ -1,6 +1,7 @@
 #include "broker/tier/catalog.h"
 
 #include "broker/tier/format/backup_catalog.h"
+#include "broker/tier/format/backup_settings.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/reflection.h"
 
@@ -10,6 +11,8 @@ struct catalog_query {
     struct env_task task;
     const struct tier *tier;
     struct arena arena;
+    struct backup_settings settings;
+    int64_t now_ms;
     struct describe_backup_request request;
     struct describe_backup_response *response;
     _Atomic bool cancelled;
@@ -22,7 +25,8 @@ static void run_query(void *task, struct env_fs *fs)
     struct catalog_query *query = task;
     struct remote_call call = {{query->tier->store, fs, &query->cancelled}, &query->tier->storage};
     query->response = arena_alloc(&query->arena, sizeof *query->response);
-    backup_describe(&call, &query->request, query->response, &query->arena);
+    backup_describe(&call, &query->settings, query->now_ms, &query->request, query->response,
+                    &query->arena);
     FOR_EACH_MUTABLE(cluster, query->response->clusters.items, query->response->clusters.count) {
         cluster->is_own = wire_str_is(cluster->cluster_id, query->tier->backup_id);
     }
@@ -56,6 +60,8 @@ struct catalog_query *catalog_start(struct tier *tier,
     }
     struct catalog_query *query = env_task_new(sizeof *query, &tier->tasks, &ops);
     query->tier = tier;
+    query->settings = backup_settings_copy(tier->config.settings, &query->arena);
+    query->now_ms = env_timestamp_ms(tier->env);
     query->done = done;
     query->ctx = ctx;
     wire_value_copy(wire_value_of(&wire_describe_backup_request, 0, &query->request),

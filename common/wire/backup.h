@@ -8,6 +8,8 @@ enum backup_section {
     BACKUP_GROUPS,
     BACKUP_ACLS,
     BACKUP_QUOTAS,
+    BACKUP_ROWS,
+    BACKUP_DYNAMIC_DEFAULTS,
     BACKUP_SECTIONS
 };
 
@@ -26,6 +28,27 @@ enum backup_archive_cause {
     ARCHIVE_COMPACTED,       /* For the first time, or with other settings. */
     ARCHIVE_COMPACTED_AGAIN, /* Only these archives are thinned out. */
     ARCHIVE_DIVERGED /* The next one lacks some of its offsets, or has other records there. */
+};
+
+enum backup_config_origin {
+    BACKUP_CONFIG_UNMARKED, /* The topic's own, in a list that has no inherited settings. */
+    BACKUP_CONFIG_OWN,
+    BACKUP_CONFIG_INHERITED
+};
+
+/* The access to a resource without ACLs. */
+enum backup_access {
+    BACKUP_ACCESS_UNKNOWN,   /* Release 0.10.0 does not tell. */
+    BACKUP_ACCESS_UNCHECKED, /* There is no authorizer. */
+    BACKUP_ACCESS_ALLOWED,   /* By allow.everyone.if.no.acl.found. */
+    BACKUP_ACCESS_DENIED
+};
+
+/* How a restored topic gets its segments by default. */
+enum backup_transfer {
+    BACKUP_TRANSFER_BORROW, /* With remote.log.copy.disable=true, and in release 0.10.0. */
+    BACKUP_TRANSFER_TAKE_OVER,
+    BACKUP_TRANSFER_DOWNLOAD
 };
 
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };

@@ -273,8 +273,9 @@ static const struct command commands[] = {
      "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
      "replaces a setting",
      .action = &action_backup_restore,
-     .options = "source source-cluster verify as on-gap acls quotas no-groups no-wait",
-     .confirm = "cluster if you could be locked out",
+     .options = "source source-cluster verify as on-gap acls quotas defaults policies allow-expiry "
+                "borrow no-groups no-wait",
+     .confirm = "cluster with --defaults or a lock-out",
      .example = "orders --source cluster-1/ --dry-run"},
     {"backup take-over", "TOPIC",
      "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",

@@ -4,7 +4,9 @@
 
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/stored_values.h"
 #include "common/wire/reflection.h"
+#include "common/wire/stored_rows.h"
 #include "console/model/backup.h"
 #include "console/model/security_syntax.h"
 #include "console/model/time_format.h"
@@ -78,6 +80,56 @@ static void collect_security(struct catalog *c, const struct describe_backup_res
     }
 }
 
+static void collect_policy(struct catalog *c, char *key, const char *text)
+{
+    struct stored_row row = stored_row_parse(STORED_POLICIES, key, text);
+    struct stored_text value;
+    struct security_entry e = {SECURITY_POLICY, .used = MODEL_NONE};
+    e.value = stored_row_read(&row, c->arena, &value) ? wire_str_dup(c->arena, value.text) : NULL;
+    e.prefix = strsep(&key, " ");
+    e.quota = text_or(key, "");
+    security_name_entry(c->arena, &e);
+    CATALOG_ADD(c, c->entries, e);
+}
+
+static void collect_overrides(struct catalog *c, struct catalog_topic *t,
+                              const struct describe_backup_response *page)
+{
+    t->transfer = (enum backup_transfer)page->transfer;
+    t->overrides.count = 0;
+    FOR_EACH_ITEM(override, page->overrides) {
+        if (t->is.is_backed_up || !ARRAY_ANY(own, t->is.configs.items, t->is.configs.count,
+                                             wire_str_equal(own->name, override->name))) {
+            CATALOG_ADD(c, t->overrides, *override);
+        }
+    }
+}
+
+static void collect_settings(struct catalog *c, const struct describe_backup_response *page)
+{
+    c->has_old_broker |= page->default_access == BACKUP_ACCESS_UNKNOWN;
+    if (page->default_access != BACKUP_ACCESS_UNKNOWN) {
+        c->default_access = (enum backup_access)page->default_access;
+    }
+    for (int i = 0; c->request.section == BACKUP_TOPICS && i < page->topics.count; i++) {
+        collect_overrides(c, &c->topics.items[c->topics.count - 1 - i], page);
+    }
+    if (c->request.section == BACKUP_PARTITIONS) {
+        collect_overrides(c, &c->topics.items[c->current_topic], page);
+    }
+    FOR_EACH_ITEM(row, page->rows) {
+        char *key = wire_str_dup(c->arena, row->key);
+        if (wire_str_is(row->table, stored_table_defs[STORED_BLOCKED_PRINCIPALS].name)) {
+            CATALOG_ADD(c, c->blocked, key);
+        } else if (wire_str_is(row->table, stored_table_defs[STORED_POLICIES].name)) {
+            collect_policy(c, key, wire_str_dup(c->arena, row->text));
+        }
+    }
+    FOR_EACH_ITEM(config, page->dynamic_defaults) {
+        CATALOG_ADD(c, c->defaults, *config);
+    }
+}
+
 static void collect_page(struct catalog *c, const struct describe_backup_response *page)
 {
     int section = c->request.section;
@@ -106,6 +158,7 @@ static void collect_page(struct catalog *c, const struct describe_backup_respons
         }
     }
     collect_security(c, page);
+    collect_settings(c, page);
 }
 
 char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
@@ -174,6 +227,23 @@ static void select_catalog_topics(struct catalog *c)
     }
 }
 
+bool catalog_has_settings(const struct catalog *c)
+{
+    return !c->has_old_broker && c->source->default_access != BACKUP_ACCESS_UNKNOWN;
+}
+
+/* A preview needs the ACLs and blocks even if they are not restored, to tell who gains access. */
+static enum backup_section next_cluster_section(const struct catalog *c)
+{
+    const bool is_needed[BACKUP_SECTIONS] = {
+        [BACKUP_ACLS] = c->options.with_acls || c->source->acl_count > 0,
+        [BACKUP_QUOTAS] = c->options.with_quotas,
+        [BACKUP_ROWS] = catalog_has_settings(c),
+        [BACKUP_DYNAMIC_DEFAULTS] = catalog_has_settings(c) && c->options.with_defaults};
+    int next = FIND_INDEX(i, BACKUP_SECTIONS, i > c->request.section && is_needed[i]);
+    return c->previews_restore && next >= 0 ? (enum backup_section)next : BACKUP_SECTIONS;
+}
+
 static enum backup_section next_section(struct catalog *c)
 {
     if (c->request.section == BACKUP_CLUSTERS) {
@@ -191,9 +261,7 @@ static enum backup_section next_section(struct catalog *c)
             return BACKUP_PARTITIONS;
         }
     }
-    return c->request.section < BACKUP_ACLS && c->options.with_acls       ? BACKUP_ACLS
-           : c->request.section < BACKUP_QUOTAS && c->options.with_quotas ? BACKUP_QUOTAS
-                                                                          : BACKUP_SECTIONS;
+    return next_cluster_section(c);
 }
 
 bool catalog_advance(struct catalog *c, const void *response)
@@ -201,6 +269,7 @@ bool catalog_advance(struct catalog *c, const void *response)
     if (response == NULL) {
         c->request.key_prefix = wire_str(c->options.key_prefix);
         c->request.verify = c->options.verifies;
+        c->request.with_defaults = c->options.with_defaults;
         return true;
     }
     const struct describe_backup_response *page =

@@ -6,6 +6,7 @@
 #include "common/wire/restore.h"
 #include "console/model/model.h"
 #include "console/model/text_format.h"
+#include "console/model/topic_access.h"
 
 enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 
@@ -18,6 +19,10 @@ struct recovery_options {
     bool verifies;
     bool with_acls;
     bool with_quotas;
+    bool with_defaults;
+    bool with_policies;
+    bool allows_expiry;
+    bool borrows;
     bool skips_groups;
     bool replaces;
     bool allows_loss;
@@ -43,6 +48,11 @@ struct catalog_topic {
     const char *name;
     struct describe_backup_response_topic is;
     bool is_selected;
+    enum backup_transfer transfer;
+    struct {
+        struct describe_backup_response_override *items;
+        int count;
+    } overrides; /* The inherited settings that differ in this cluster. */
     struct {
         struct catalog_partition *items;
         int count;
@@ -56,6 +66,7 @@ struct catalog {
     struct recovery_options options;
     const char *const *patterns; /* Names, shell patterns or ids. Each must select a topic. */
     int pattern_count;
+    bool previews_restore; /* The caller may then also set request.configs. */
 
     struct describe_backup_request request; /* The next one to send. */
     struct err_text error;
@@ -72,14 +83,24 @@ struct catalog {
     struct {
         const char **items;
         int count;
-    } problems;                   /* Those that are not about a partition. */
-    struct security_list entries; /* The ACLs and then the quotas, if the options ask for them. */
+    } problems; /* Those that are not about a partition. */
+    /* The next three have what the preview of a restore needs. */
+    struct security_list entries; /* ACLs, quotas and policy rules. An unreadable value is NULL. */
+    struct principal_list blocked;
+    struct {
+        struct describe_backup_response_dynamic_default *items;
+        int count;
+    } defaults;
+    enum backup_access default_access; /* In this cluster. */
+    bool has_old_broker;               /* A page is from release 0.10.0, which previews nothing. */
     int current_topic;
 };
 
 /* Takes the response to c->request, or NULL at first. Returns true if c->request must be sent next.
  * Otherwise the catalog is complete, unless c->error is set. */
 bool catalog_advance(struct catalog *c, const void *response);
+/* Returns true if the source's defaults, policies and blocks can be read. */
+bool catalog_has_settings(const struct catalog *c);
 /* Appends a sanitized text such as "cluster ID, described at TIME", and returns `out`. */
 char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
                              char out[TEXT_MAX]);

@@ -53,7 +53,8 @@ static int start_source(void **state)
     request = (struct restore_topic_request){.key_prefix = wire_str("old/"),
                                              .cluster_id = wire_str(arena_strdup(&f.arena, id)),
                                              .topic_id = tiered_create_topic(f.cluster, "t"),
-                                             .name = WIRE_STR_NULL};
+                                             .name = WIRE_STR_NULL,
+                                             .borrow = true};
     return 0;
 }
 

@@ -4,6 +4,7 @@
  * Every response must be encodable, explain its error, and advance the cursor. */
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_objects.h"
+#include "broker/tier/format/backup_settings.h"
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
@@ -42,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         for (int8_t next = 0; next <= BACKUP_SECTIONS; request.section = next++) {
             struct describe_backup_response response;
             struct wire_out out = {0};
-            backup_describe(&call, &request, &response, &arena);
+            backup_describe(&call, &(struct backup_settings){0}, 0, &request, &response, &arena);
             ASSERT(wire_encode(&wire_describe_backup_response, 0, &response, &out) == ERR_NONE);
             ASSERT((response.error_code != 0) == (response.error_message.size > 0));
             ASSERT(response.next_cursor == -1 || response.next_cursor > request.cursor);

@@ -9,6 +9,7 @@
 
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_points.h"
+#include "broker/tier/format/backup_settings.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
@@ -33,6 +34,9 @@ struct catalog_page {
     struct backup_location location;
     struct backup_cluster cluster; /* Empty, with a time of -1, if it has no intact description. */
     struct backup_owner owner;
+    const struct backup_settings *local;
+    int64_t now_ms;
+    struct restored_settings restored; /* Of the requested topic. */
     struct object_listing folders;
     bool *is_described;       /* For each of `folders`: the cluster's description has the topic. */
     bool is_backed_up;        /* The requested topic. */
@@ -215,6 +219,7 @@ static enum err fill_cluster(struct catalog_page *page, int32_t index, struct wi
                                                   .time_ms = page->cluster.time_ms,
                                                   .is_owner =
                                                       wire_str_is(page->owner.cluster_id, id),
+                                                  .default_access = page->cluster.default_access,
                                                   .topic_count = page->cluster.topics.count,
                                                   .group_count = page->cluster.groups.count,
                                                   .acl_count = page->cluster.acls.count,
@@ -235,10 +240,29 @@ static enum err fill_copy(struct catalog_page *page, int32_t index, struct wire_
     return ERR_NONE;
 }
 
+static void preview_settings(struct catalog_page *page,
+                             const struct describe_backup_response_topic *topic)
+{
+    struct describe_backup_response *out = page->response;
+    page->restored = backup_settings_plan(page->local, &page->cluster, topic, page->request,
+                                          &page->shared_arena);
+    ITEMS_RESERVE(page->arena, out->overrides, page->local->defaults.count);
+    FOR_EACH_ITEM(config, page->restored.overrides) {
+        if (config->was_inherited) {
+            out->overrides.items[out->overrides.count++] =
+                (struct describe_backup_response_override){
+                    config->name, wire_str(wire_str_dup(page->arena, config->value)),
+                    wire_str(wire_str_dup(page->arena, config->default_value))};
+        }
+    }
+    out->transfer = (int8_t)page->restored.transfer;
+}
+
 /* The described topics come first, and then the folders of the others. */
 static enum err open_topics(struct catalog_page *page)
 {
     enum err e = open_array(page);
+    preview_settings(page, &(struct describe_backup_response_topic){0});
     page->total_count += (int32_t)page->folders.count;
     page->is_described = arena_array(&page->shared_arena, page->folders.count, sizeof(bool));
     for (int32_t i = 0; i < page->cluster.topics.count; i++) {
@@ -301,6 +325,7 @@ static enum err open_partitions(struct catalog_page *page)
     page->problems = (struct backup_problems){0}; /* Their own entries report them. */
     page->total_count = topic.partition_count;
     page->is_backed_up = topic.is_backed_up;
+    preview_settings(page, &topic);
     return e;
 }
 
@@ -316,6 +341,7 @@ static enum err summarize_partition(struct catalog_page *page,
                                                                       : BACKUP_CHECK_LISTING,
                                        &extent, &page->problems, &page->entry_arena, &page->text);
     wire_value_copy(entry, wire_value_view(&wire_backup_partition, 0, description), page->arena);
+    backup_settings_count_expired(&page->restored, description, page->now_ms, out);
     out->segment_count = description->segments.count;
     out->borrowed_segment_count = extent.borrowed_segment_count;
     FOR_EACH_ITEM(segment, description->segments) {
@@ -385,6 +411,8 @@ static const struct catalog_section {
     [BACKUP_GROUPS] = {"groups", open_array, fill_copy},
     [BACKUP_ACLS] = {"acls", open_array, fill_copy},
     [BACKUP_QUOTAS] = {"quotas", open_array, fill_copy},
+    [BACKUP_ROWS] = {"rows", open_array, fill_copy},
+    [BACKUP_DYNAMIC_DEFAULTS] = {"dynamic_defaults", open_array, fill_copy},
 };
 
 static enum err fill_page(struct catalog_page *page, const struct catalog_section *section)
@@ -415,13 +443,19 @@ static enum err fill_page(struct catalog_page *page, const struct catalog_sectio
     return e;
 }
 
-void backup_describe(const struct remote_call *call, const struct describe_backup_request *request,
+void backup_describe(const struct remote_call *call, const struct backup_settings *local,
+                     int64_t now_ms, const struct describe_backup_request *request,
                      struct describe_backup_response *response, struct arena *arena)
 {
     struct wire_str prefix =
         request->key_prefix.size >= 0 ? request->key_prefix : wire_str(call->config->key_prefix);
     struct catalog_page page = {
-        call, request, response, arena,
+        call,
+        request,
+        response,
+        arena,
+        .local = local,
+        .now_ms = now_ms,
         .location = {.key_prefix = wire_str_dup(arena, prefix),
                      .cluster_id = wire_str_dup(arena, request->cluster_id)}};
     enum err e = ERR_INVALID;
@@ -441,6 +475,7 @@ void backup_describe(const struct remote_call *call, const struct describe_backu
         response->error_message = wire_str(arena_strdup(arena, page.text.text));
     }
     response->knows_points = true;
+    response->default_access = (int8_t)local->default_access;
     response->key_prefix = wire_str(page.location.key_prefix);
     object_listing_free(&page.folders);
     arena_free(&page.shared_arena);

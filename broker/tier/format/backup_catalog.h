@@ -6,6 +6,7 @@
 struct backup_cluster;
 struct backup_location;
 struct backup_problems;
+struct backup_settings;
 struct describe_backup_request;
 struct describe_backup_response;
 struct describe_backup_response_topic;
@@ -21,6 +22,8 @@ enum err backup_read_topic(const struct remote_call *call, const struct backup_l
                            struct err_text *text);
 
 /* Answers a DescribeBackup request, and sets all of *response. A page takes about 200 requests or
- * 4 MiB, but has at least one entry. */
-void backup_describe(const struct remote_call *call, const struct describe_backup_request *request,
+ * 4 MiB, but has at least one entry. It previews a restore with the settings `local` at the Unix
+ * time `now_ms`. */
+void backup_describe(const struct remote_call *call, const struct backup_settings *local,
+                     int64_t now_ms, const struct describe_backup_request *request,
                      struct describe_backup_response *response, struct arena *arena);

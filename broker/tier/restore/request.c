@@ -7,6 +7,7 @@
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_points.h"
+#include "broker/tier/format/backup_settings.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
@@ -28,6 +29,7 @@ struct restore_request {
     struct tier *tier;
     struct arena arena;
     struct restore_topic_request body;
+    struct backup_settings settings;
     restored_topic topic;
     struct update_restore_request update;
     struct controller_request call;
@@ -144,24 +146,21 @@ enum err restore_read_cluster(const struct remote_call *call, const restored_top
     return is_accepted ? ERR_NONE : ERR_CORRUPT;
 }
 
-static void merge_configs(struct restore_request *r,
+static void plan_settings(struct restore_request *r, const struct backup_cluster *cluster,
                           const struct describe_backup_response_topic *source)
 {
-    __typeof__(r->update.configs) *all = &r->update.configs;
-    ITEMS_RESERVE(&r->arena, *all, source->configs.count + r->body.configs.count);
-    FOR_EACH_ITEM(config, source->configs) {
-        /* Replication throttles name the source's brokers. */
-        if (strstr(wire_str_dup(&r->arena, config->name), ".throttled.replicas") == NULL &&
-            !ARRAY_ANY(own, r->body.configs.items, r->body.configs.count,
-                       wire_str_equal(own->name, config->name))) {
-            all->items[all->count++] = (__typeof__(*all->items)){config->name, config->value};
-        }
+    struct describe_backup_request options = {0};
+    wire_value_copy(wire_value_of(&wire_describe_backup_request, 0, &options),
+                    wire_value_view(&wire_restore_topic_request, 0, &r->body), &r->arena);
+    struct restored_settings plan =
+        backup_settings_plan(&r->settings, cluster, source, &options, &r->arena);
+    ITEMS_RESERVE(&r->arena, r->update.configs, plan.overrides.count);
+    FOR_EACH_ITEM(config, plan.overrides) {
+        r->update.configs.items[r->update.configs.count++] =
+            (struct update_restore_request_config){config->name, config->value};
     }
-    FOR_EACH_ITEM(config, r->body.configs) {
-        if (config->value.size >= 0) {
-            all->items[all->count++] = (__typeof__(*all->items)){config->name, config->value};
-        }
-    }
+    /* A partition may have been described while the topic was still tiered. */
+    r->topic.is_taking_over = !r->body.borrow && plan.transfer != BACKUP_TRANSFER_BORROW;
 }
 
 /* This job has the request to itself. */
@@ -198,7 +197,7 @@ static void read_source_topic(void *task, struct env_fs *fs)
         r->update.may_lower_replication_factor = true;
         r->update.replication_factor = found.replication_factor;
     }
-    merge_configs(r, &found);
+    plan_settings(r, &cluster, &found);
     job->next_producer_id = cluster.next_producer_id;
     FOR_EACH_ITEM(topic, cluster.topics) {
         if (uuid_equal(&topic->topic_id, &source.topic_id)) {
@@ -359,6 +358,7 @@ struct restore_request *restore_request_start(struct tier *tier,
         wire_value_copy(wire_value_of(&wire_restore_topic_request, 0, &r->body),
                         wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);
     }
+    r->settings = backup_settings_copy(tier->config.settings, &r->arena);
     r->update.replication_factor = r->body.replication_factor;
     r->topic = (restored_topic){.key_prefix = r->body.key_prefix.size >= 0
                                                   ? r->body.key_prefix

@@ -16,9 +16,11 @@ data backup_partition versions 0 flexible 0- key 20001
   topic string 0-
   partition_count int32 0-
   replication_factor int16 0-
-  configs []config 0-  # The topic's own, without sensitive ones.
+  # The topic's own, and what it inherits of backup_cluster's topic_defaults. None is sensitive.
+  configs []config 0-
     name string 0-
     value string 0-
+    origin int8 0- tag 10000 0-  # enum backup_config_origin
   is_tiered bool 0-  # Otherwise the segments are copies, which a restore downloads.
   leader_epoch int32 0-
   log_start_offset int64 0-
@@ -126,6 +128,14 @@ data backup_cluster versions 0 flexible 0- key 20002
     table string 0-
     key string 0-
     text string 0-
+  # What topics inherit from the writer: retention.ms, and the other values that are not built in.
+  topic_defaults []topic_default 0- tag 10001 0-
+    name string 0-
+    value string 0-
+  dynamic_defaults []dynamic_default 0- tag 10002 0-  # The cluster-wide broker configs, without sensitive ones.
+    name string 0-
+    value string 0-
+  default_access int8 0- tag 10003 0-  # enum backup_access
   deleted_topics []deleted_topic 0- tag 10010 0-  # Those whose recovery points are kept.
     topic_id uuid 0-
     partition_count int32 0-

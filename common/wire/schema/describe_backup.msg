@@ -10,6 +10,11 @@ request describe_backup_request versions 0 flexible 0- key 20005
   topic_id uuid 0-  # Required for BACKUP_PARTITIONS.
   verify bool 0-  # BACKUP_PARTITIONS: also check each segment's manifest and sizes, with one request.
   cursor int32 0-  # 0, or the previous next_cursor. Pages can shift while the source cluster is running.
+  # As in the RestoreTopic request that the response should preview.
+  configs []config 0- tag 10000 0-
+    name string 0-
+    value string 0- null 0-
+  with_defaults bool 0- tag 10001 0-
   at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
   lists_points bool 0- tag 10011 0-  # BACKUP_PARTITIONS: also read the archives, and fill `points`.
   skips_objects bool 0- tag 10012 0-  # BACKUP_PARTITIONS: do not look for the segments' objects.
@@ -36,6 +41,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     group_count int32 0-
     acl_count int32 0-
     quota_count int32 0-
+    default_access int8 0- tag 10000 0-  # enum backup_access. If it is unknown, so are the rows and defaults.
   # Includes the topics that are newer than the cluster's description. A name can occur with several ids.
   topics []topic 0-
     name string 0-
@@ -49,6 +55,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
     configs []config 0-
       name string 0-
       value string 0-
+      origin int8 0- tag 10000 0-  # enum backup_config_origin
   partitions []partition 0-
     partition int32 0-
     time_ms int64 0-  # Of its description, or -1 if none is intact. The other fields are then 0.
@@ -60,6 +67,8 @@ response describe_backup_response versions 0 flexible 0- key 20005
     borrowed_segment_count int32 0-  # Those that the source itself borrows from another topic.
     open_transaction_count int32 0-  # Those without an outcome, which a restore aborts.
     problem_count int32 0-  # Including those that are not listed.
+    expired_offset_count int64 0- tag 10000 0-  # What retention would remove straight after a restore.
+    expired_bytes int64 0- tag 10001 0-
     leader_epoch int32 0- tag 20 0- default -1  # In which the description was written.
     last_epoch int32 0- tag 21 0- default -1  # The leader epoch of the last record.
     # These describe the whole history, whichever point is selected.
@@ -96,4 +105,19 @@ response describe_backup_response versions 0 flexible 0- key 20005
       entity_name string 0- null 0-
     key string 0-
     value float64 0-
+  rows []row 0- tag 10000 0-  # Policies and blocks; see common/wire/stored_rows.h.
+    table string 0-
+    key string 0-
+    text string 0-
+  dynamic_defaults []dynamic_default 0- tag 10001 0-
+    name string 0-
+    value string 0-
+  default_access int8 0- tag 10002 0-  # enum backup_access, of the cluster that answers.
+  # The inherited settings that a restore would turn into overrides. For BACKUP_TOPICS, those of a topic
+  # without configs.
+  overrides []override 0- tag 10003 0-
+    name string 0-
+    value string 0-
+    default_value string 0- null 0-  # In the cluster that answers.
+  transfer int8 0- tag 10004 0-  # BACKUP_PARTITIONS: enum backup_transfer
   knows_points bool 0- tag 10010 0-  # False in release 0.10.0, which ignores the request's tagged fields.

@@ -1,5 +1,6 @@
 # A private API: the existing topics that were restored or are being restored. Any broker answers it from
 # its metadata, so a new restore can appear a moment late. It needs DESCRIBE on the cluster.
+# Without ALTER on the cluster, it omits a topic unless the client may describe it and its source.
 # The enums are in common/wire/restore.h.
 request describe_restores_request versions 0 flexible 0- key 20007
   topic_id uuid 0-  # Zero selects all topics.

@@ -17,12 +17,14 @@ request restore_topic_request versions 0 flexible 0- key 20006
   topic_id uuid 0-  # In the source.
   name string 0- null 0- default null  # Null keeps the source's name.
   replication_factor int16 0- default -1  # -1 is the source's, but at most the number of brokers.
-  configs []config 0-  # Replace the source's. A null value removes one.
+  configs []config 0-  # Replace the source's own and inherited ones. A null value selects this cluster's default.
     name string 0-
     value string 0- null 0-
   on_gap int8 0-  # enum restore_gap_policy
   skip_groups bool 0-  # Restores no committed offsets.
   validate_only bool 0-
+  borrow bool 0- tag 10000 0-  # Starts no take-over. Release 0.10.0 never starts one.
+  with_defaults bool 0- tag 10001 0-  # The sender has set the source's dynamic defaults that this cluster lacked.
   at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
 response restore_topic_response versions 0 flexible 0- key 20006
   throttle_time_ms int32 0-

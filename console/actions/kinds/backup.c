@@ -1,7 +1,8 @@
 /* `backup restore`, `backup take-over` and `backup claim`.
  *
- * Happy path: a restore reads the source's catalog once, creates the ACLs and quotas, and sends one
- * RestoreTopic for each topic. The cluster does the work, and the action follows it in snapshots.
+ * Happy path: a restore reads the source's catalog once, sends the rows of restore_cluster.h, and
+ * one RestoreTopic for each topic. The cluster does the work, and the action follows it in
+ * snapshots.
  *
  * Failure modes: a topic whose name is taken, or whose backup has a problem, is left out. If an ACL
  * or a quota fails, no topic is sent, since it would be unprotected. The cluster retries a failing
@@ -12,15 +13,15 @@
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/take_over_topic.h"
+#include "common/wire/reflection.h"
 #include "console/actions/engine/undo.h"
-#include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/actions/kinds/restore_cluster.h"
+#include "console/actions/kinds/restore_effects.h"
 #include "console/cluster/admin_client.h"
 #include "console/model/backup.h"
 #include "console/model/freshness.h"
 #include "console/model/time_format.h"
-
-enum { ACLS_PER_REQUEST = 1000 };
 
 struct backup_spec {
     struct catalog catalog;
@@ -44,7 +45,9 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    scope->parts |= 1u << MODEL_RESTORES | (unsigned)spec->recovery.with_acls << MODEL_ACLS |
+    scope->parts |= 1u << MODEL_RESTORES |
+                    (unsigned)(spec->ops == &action_backup_restore) << MODEL_ACLS |
+                    (unsigned)spec->recovery.with_policies << MODEL_POLICIES |
                     (unsigned)spec->recovery.with_quotas << MODEL_QUOTAS;
 }
 
@@ -80,9 +83,12 @@ static void read_catalog(struct action_query *q, const void *response, void *ite
     struct catalog *c = item;
     if (catalog_advance(c, response)) {
         /* The request can outlive the action, which owns the catalog. */
-        struct describe_backup_request *body = arena_dup(&q->arena, &c->request, sizeof *body);
-        body->cluster_id = wire_str(wire_str_dup(&q->arena, body->cluster_id));
+        struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
+        wire_value_copy(wire_value_of(&wire_describe_backup_request, 0, body),
+                        wire_value_view(&wire_describe_backup_request, 0, &c->request), &q->arena);
         action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_catalog, c);
+    } else if (c->error.text[0] == '\0') {
+        restore_cluster_query(q, c);
     }
     q->error = c->error;
 }
@@ -90,13 +96,23 @@ static void read_catalog(struct action_query *q, const void *response, void *ite
 static void query_catalog(struct action_query *q, const struct action_spec *spec,
                           UNUSED const struct model *m)
 {
-    struct catalog *c = &((struct backup_spec *)spec->data)->catalog;
+    struct backup_spec *s = spec->data;
+    struct catalog *c = &s->catalog;
     if (q->action->query != NULL) {
         q->error = q->action->query->error;
+        if (q->error.text[0] == '\0' && q->action->sent_count == 0) {
+            restore_cluster_query(q, c);
+        }
         return;
     }
     c->arena = &q->action->spec.arena;
     c->options = spec->recovery;
+    c->previews_restore = true;
+    ITEMS_NEW(c->arena, c->request.configs, s->configs.count);
+    for (int i = 0; i < s->configs.count; i++) {
+        c->request.configs.items[i].name = wire_str(s->configs.items[i].key);
+        c->request.configs.items[i].value = wire_str(s->configs.items[i].value);
+    }
     read_catalog(q, NULL, c);
 }
 
@@ -131,7 +147,7 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
 }
 
 /* Adds a row for each partition, whose `detail` is the topic's name. Returns false if the topic is
- * left out. */
+ * left out, or was requested earlier. */
 static bool plan_topic(struct action_plan *plan, const struct catalog *c, const struct model *m,
                        const struct catalog_topic *t)
 {
@@ -170,29 +186,9 @@ static bool plan_topic(struct action_plan *plan, const struct catalog *c, const 
         row->detail = name;
         row->topic_id = repeats ? earlier->source_id : t->is.topic_id;
         row->joins_previous = i > 0;
+        row->data = t;
     }
-    return true;
-}
-
-/* Adds the entries that the cluster lacks. The ACLs come last, as they can lock the operator out.
- */
-static void plan_security(struct action_plan *plan, const struct catalog *c, const struct model *m)
-{
-    for (int kind = SECURITY_QUOTA; kind >= SECURITY_ACL; kind--) {
-        int first = plan->row_count;
-        FOR_EACH_ITEM(e, c->entries) {
-            const struct security_entry *now = security_find(m->security.entries[e->kind], e);
-            if ((int)e->kind == kind && now == NULL) {
-                alter_security_add_row(plan, m, e, e->value);
-            } else if ((int)e->kind == kind && strcmp(now->value, e->value) != 0) {
-                action_leave_out(plan, e->name, -1, "it is already set to %s", now->value);
-            }
-        }
-        if (kind == SECURITY_ACL && plan->row_count > first &&
-            alter_security_review_acls(plan, first, m)) {
-            text_format(plan->confirm_name, "cluster");
-        }
-    }
+    return !repeats;
 }
 
 static bool plan_restore(struct action_plan *plan, const struct action_spec *spec,
@@ -200,21 +196,19 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
 {
     const struct backup_spec *s = spec->data;
     const struct catalog *c = &s->catalog;
-    int rows = c->entries.count;
+    int rows = c->entries.count + c->blocked.count + c->defaults.count;
     int topics = 0;
-    bool borrows = false;
-    const char *tiers = NULL; /* The value that replaces remote.storage.enable. */
     FOR_EACH_ITEM(t, c->topics) {
-        rows += t->partitions.count + 1;
+        rows += t->is_selected
+                    ? t->partitions.count + 1 + t->overrides.count + RESTORE_EFFECT_ROWS_MAX
+                    : 0;
         topics += t->is_selected;
     }
     if (topics > 1 && c->options.new_name != NULL) {
         return ERR_FAIL(text, false, "--as renames one topic, but %d are selected", topics);
     }
-    if (c->source->time_ms < 0 && (c->options.with_acls || c->options.with_quotas)) {
-        return ERR_FAIL(text, false,
-                        "the backup has no intact description of its cluster; create the ACLs and "
-                        "quotas yourself, and omit --acls and --quotas");
+    if (!restore_cluster_check(c, text)) {
+        return false;
     }
     text_add(plan->title, "Restore %d topic%s", topics, text_plural(topics));
     PLAN_DETAIL(plan, "source", "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
@@ -223,12 +217,9 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
                 c->options.skips_groups || c->source->group_count == 0
                     ? "no offsets are restored"
                     : "resume at their offsets of that time, or at the restored end");
-    PLAN_DETAIL(plan, "retention",
-                "applies at once; add retention.ms=-1 to keep records that have expired since");
     char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
     FOR_EACH_ITEM(config, s->configs) {
         text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
-        tiers = strcmp(config->key, "remote.storage.enable") == 0 ? config->value : tiers;
     }
     if (c->problems.count > 0) {
         PLAN_DETAIL(plan, "problem", "1 of %d: %s", c->problems.count,
@@ -237,14 +228,11 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     if (!begin_plan(plan, spec, m, rows)) {
         return true;
     }
-    plan_security(plan, c, m);
+    struct restore_effects effects = {c, m, .blocked = restore_cluster_plan(plan, spec, c, m)};
     FOR_EACH_ITEM(t, c->topics) {
-        borrows |= t->is_selected && plan_topic(plan, c, m, t) && t->is.is_tiered &&
-                   (tiers == NULL || strcasecmp(tiers, "true") == 0);
-    }
-    if (borrows) {
-        PLAN_DETAIL(plan, "depends on",
-                    "the source's objects, which tiered topics borrow until `backup take-over`");
+        if (t->is_selected && plan_topic(plan, c, m, t)) {
+            restore_effects_add_topic(&effects, plan, t);
+        }
     }
     if (c->clusters.count > 1 && c->options.cluster_id == NULL) {
         PLAN_NOTE(plan,
@@ -252,13 +240,15 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     }
     plan->possible = plan->row_count > 0 && plan->rows[plan->row_count - 1].detail != NULL;
     plan->already_applied = !plan->possible; /* The engine then reports what was left out. */
+    restore_cluster_plan_policies(plan, c, m);
+    restore_effects_review(&effects, plan);
     return true;
 }
 
 static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     if (row->detail == NULL) {
-        alter_security_format_row(row, out);
+        restore_cluster_format_row(row, out);
     } else {
         text_add(out, "%s", TEXT_SAFE(row->to_text));
     }
@@ -271,11 +261,6 @@ struct step {
     int16_t api_key;
 };
 
-static bool is_acl(const struct action_row *row)
-{
-    return row->detail == NULL && ((const struct security_entry *)row->data)->kind == SECURITY_ACL;
-}
-
 static const void *build_restore(struct admin_request *r, const struct backup_spec *s,
                                  const struct action_row *row)
 {
@@ -287,11 +272,18 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
                                          .replication_factor = -1,
                                          .on_gap = (int8_t)c->options.on_gap,
                                          .skip_groups = c->options.skips_groups,
+                                         .borrow = c->options.borrows,
+                                         .with_defaults = c->options.with_defaults,
                                          .validate_only = r->validate_only};
-    ADMIN_ARRAY(r, body.configs, s->configs.count);
-    for (int i = 0; i < s->configs.count; i++) {
-        body.configs.items[i].name = wire_str(s->configs.items[i].key);
-        body.configs.items[i].value = wire_str(s->configs.items[i].value);
+    const struct catalog_topic *t = row->data;
+    struct restore_topic_request_config *next =
+        ADMIN_ARRAY(r, body.configs, s->configs.count + t->overrides.count);
+    FOR_EACH_ITEM(config, c->request.configs) {
+        *next++ = (struct restore_topic_request_config){config->name, config->value};
+    }
+    /* The request may reach another broker than the preview did, such as one of release 0.10.0. */
+    FOR_EACH_ITEM(config, t->overrides) {
+        *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
     return arena_dup(&r->arena, &body, sizeof body);
 }
@@ -300,14 +292,12 @@ static void send_step(struct admin_request *r, struct step *s)
 {
     const struct action_row *rows = r->plan->rows;
     int from = s->to++;
-    while (s->to < r->plan->row_count &&
-           (rows[s->to].joins_previous ||
-            (is_acl(&rows[from]) && is_acl(&rows[s->to]) && s->to - from < ACLS_PER_REQUEST))) {
-        s->to++;
-    }
     if (rows[from].detail == NULL) {
-        s->api_key = alter_security_send_rows(r, from, s->to);
+        s->api_key = restore_cluster_send(r, from, &s->to);
         return;
+    }
+    while (s->to < r->plan->row_count && rows[s->to].joins_previous) {
+        s->to++;
     }
     struct take_over_topic_request take_over = {wire_str(rows[from].detail)};
     bool restores = s->spec->ops == &action_backup_restore;
@@ -332,11 +322,13 @@ static void read_step(struct admin_request *r, const void *body)
                 ? (struct resource_result){restored->error_code, restored->error_message}
             : s->api_key == WIRE_TAKE_OVER_TOPIC
                 ? (struct resource_result){taken->error_code, taken->error_message}
-                : alter_security_result(s->api_key, body, i - from);
+                : restore_cluster_result(s->api_key, body, i - from);
         admin_request_add_row_result(r, i, result.code, result.message);
     }
+    /* Only topics follow a failed one, because a policy could refuse its next attempt. */
     if (s->to < r->plan->row_count &&
-        (r->result.code == KAFKA_NONE || r->plan->rows[from].detail != NULL)) {
+        (r->result.code == KAFKA_NONE ||
+         (r->plan->rows[from].detail != NULL && r->plan->rows[s->to].detail != NULL))) {
         send_step(r, s);
     } else if (r->result.code == KAFKA_NONE) {
         r->result.failed = NULL; /* The rows are accepted, but not done yet. */
@@ -384,6 +376,21 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
     return action_progress(a).left == 0 ? BATCH_STEP_END : BATCH_STEP_WAIT;
 }
 
+/* Adds the omissions that the preview could not know, so that the exit status reports them. */
+static enum batch_step follow_restore(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    enum batch_step step = follow(a, m, why);
+    FOR_EACH(row, a->plan.rows, step == BATCH_STEP_END ? a->plan.row_count : 0) {
+        if (row->detail != NULL && !row->joins_previous &&
+            backup_find_restore(m, row->detail)->has_omission &&
+            !ARRAY_ANY(known, a->plan.omissions, a->plan.omission_count,
+                       strcmp(known->name, row->detail) == 0)) {
+            action_leave_out(&a->plan, row->detail, -1, "what `barnabas backup status` names");
+        }
+    }
+    return step;
+}
+
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: %s. See `barnabas backup status`.",
@@ -394,6 +401,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     int64_t borrowed = 0;
     int64_t aborted = 0;
+    bool needs_take_over = false;
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_restore *r =
             row->detail == NULL || row->joins_previous ? NULL : backup_find_restore(m, row->detail);
@@ -404,11 +412,13 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         if (r != NULL && r->has_omission && now[0] == '\0') {
             text_add(now, "--on-gap has left out records; ");
         }
+        needs_take_over |= r != NULL && r->borrowed_segments > 0 && !r->is_taking_over;
         borrowed = model_sum(borrowed, r == NULL ? 0 : r->borrowed_segments);
         aborted = model_sum(aborted, r == NULL ? 0 : r->aborted_count);
     }
     text_add(now, "%s borrowed segment%s, %s aborted transaction%s", TEXT_COUNT(borrowed),
              text_plural(borrowed), TEXT_COUNT(aborted), text_plural(aborted));
+    text_add(now, "%s", needs_take_over ? "; `backup take-over` copies the segments" : "");
     return true;
 }
 
@@ -440,20 +450,24 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 #define FOLLOWED                                                                                   \
     .data_size = sizeof(struct backup_spec), .parse = parse, .poll_scope = poll_scope,             \
     .is_fresh = is_fresh, .row = format_row, .send = send_steps, .read_response = read_step,       \
-    .advance = follow, .verify = verify, .state_label = "now", .done = done,                       \
-    .failed = "Request failed", .unknown = "The command can be repeated safely."
+    .verify = verify, .state_label = "now", .done = done, .failed = "Request failed",              \
+    .unknown = "The command can be repeated safely."
 
-ACTION_KIND(action_backup_restore) = {FOLLOWED,
-                                                 .name = "backup-restore",
-                                                 .query = query_catalog,
-                                                 .reads_store = true,
-                                                 .plan = plan_restore,
-                                                 .can_validate = true,
-                                                 .api = "RestoreTopic",
-                                                 .irreversible =
-                                                     "remove a restored topic with `topic delete`"};
-ACTION_KIND(action_backup_take_over) = {FOLLOWED, .name = "backup-take-over",
-                                        .plan = plan_take_over, .api = "TakeOverTopic",
+ACTION_KIND(action_backup_restore) = {
+    FOLLOWED,
+    .name = "backup-restore",
+    .query = query_catalog,
+    .reads_store = true,
+    .plan = plan_restore,
+    .advance = follow_restore,
+    .can_validate = true,
+    .api = "RestoreTopic",
+    .irreversible = "remove a restored topic with `topic delete`"};
+ACTION_KIND(action_backup_take_over) = {FOLLOWED,
+                                        .name = "backup-take-over",
+                                        .plan = plan_take_over,
+                                        .advance = follow,
+                                        .api = "TakeOverTopic",
                                         .irreversible = "the copies replace the borrowed segments"};
 
 /* Sets q->data to a description of the prefix's owner, if it has one. */

@@ -123,6 +123,12 @@ static void review_undelete(struct action_plan *plan, const struct action_spec *
                             const struct list_deleted_topics_response_topic *t)
 {
     const char *name = plan->rows->topic;
+    /* Nothing records the ACLs at the deletion, so the preview names all who may read now. */
+    struct topic_access now = {name, .acls = {m->security.entries[SECURITY_ACL]}};
+    char *readers = TEXT_BUFFER;
+    if (topic_access_format_gains(&(struct topic_access){.topic = name}, &now, ACL_READ, readers)) {
+        PLAN_DETAIL(plan, "readers", "by the current ACLs: %s", TEXT_SAFE(readers));
+    }
     if (model_find_topic(m, name) != NULL) {
         plan->possible = spec->recovery.replaces;
         text_format(plan->confirm_name, "%s", name);
@@ -235,8 +241,8 @@ static bool verify_undelete(const struct action *a, const struct model *m, char 
     .state_label = "topic", .failed = "Request failed", .api = "AlterDeletedTopic",                \
     .checks_topic_ids = true
 
-ACTION_KIND(action_topic_undelete) = {HELD, .name = "topic-undelete",
-                                                 .verify = verify_undelete,
-                                                 .irreversible = "use `topic delete` instead"};
+ACTION_KIND(action_topic_undelete) = {HELD, .name = "topic-undelete", .verify = verify_undelete,
+                                      .needs.parts = 1u << MODEL_ACLS,
+                                      .irreversible = "use `topic delete` instead"};
 ACTION_KIND(action_topic_purge) = {HELD, .name = "topic-purge", .verify = verify_purge,
-                                              .irreversible = "erased records cannot be restored"};
+                                   .irreversible = "erased records cannot be restored"};

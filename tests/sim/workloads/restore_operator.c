@@ -20,6 +20,7 @@ struct restore_operator {
     struct restore_plan *plan;
     bool in_flight;
     bool has_seen_gap;
+    bool borrows; /* RestoreTopic starts no take-over. */
     bool is_taking_over;
     bool has_trimmed;
     struct uuid topic_id; /* Zero until RestoreTopic has succeeded. */
@@ -98,7 +99,13 @@ static void on_described(struct restore_operator *self,
     run->stats->disasters[DISASTER_STAT_TOPICS] += is_done && !plan->is_done;
     plan->is_done |= is_done;
     self->is_taking_over |= topic->is_taking_over;
-    if (is_done && topic->is_taking_over && borrowed_count == 0) {
+    if (self->borrows ? topic->is_taking_over && plan->sequel != SEQUEL_TAKE_OVER
+                      : !topic->is_taking_over) {
+        report_violation(&run->status, "the restore of %s has ignored borrow=%d", plan->topic->name,
+                         self->borrows);
+    }
+    if (is_done && topic->is_taking_over && borrowed_count == 0 &&
+        plan->sequel == SEQUEL_TAKE_OVER) {
         run->stats->disasters[DISASTER_STAT_TAKEN_OVER]++;
         plan->is_taken_over = true;
         disaster_remove_source(run, plan);
@@ -152,6 +159,7 @@ static void send_restore(struct restore_operator *self)
     body->key_prefix = wire_str(run->disaster->source_prefix);
     body->cluster_id = wire_str(run->disaster->source_cluster_id);
     body->topic_id = plan->source_id;
+    body->borrow = self->borrows;
     body->skip_groups = run->disaster->skips_groups;
     body->name = wire_str(plan->topic->name);
     body->replication_factor = (int16_t)run->replicas;
@@ -276,6 +284,7 @@ struct actor *restore_operator_new(struct simulation *run, struct restore_plan *
                                          .free = restore_operator_free};
     struct restore_operator *self = mem_zalloc(sizeof *self);
     self->plan = plan;
+    self->borrows = random_chance(run, 50);
     actor_init(&self->actor, &ops, run, "restorer");
     return &self->actor;
 }

@@ -10,6 +10,7 @@
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_objects.h"
+#include "broker/tier/format/backup_settings.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
@@ -80,7 +81,7 @@ static void expect_problem(struct describe_backup_response_problem problem, int 
 static void describe(int8_t section, int16_t error, int32_t problem_count)
 {
     request.section = section;
-    backup_describe(&CALL, &request, &response, &arena);
+    backup_describe(&CALL, &(struct backup_settings){0}, 0, &request, &response, &arena);
     assert_int_equal(response.error_code, error);
     assert_int_equal(response.problems.count, problem_count);
 }
