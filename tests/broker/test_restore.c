@@ -220,6 +220,40 @@ static void take_over(void)
     assert_int_equal(response->error_code, KAFKA_NONE);
 }
 
+static void takes_over_unless_copying_is_disabled(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    request.borrow = false;
+    const topic_status *status = status_after(10000, restore()->topic_id);
+    assert_int_equal(status->partitions.items->borrowed_segment_count, 0);
+    assert_int_equal(read_from("t", 0), END);
+
+    struct restore_topic_request_config configs[] = {
+        {wire_str("remote.log.copy.disable"), wire_str("true")},
+        {wire_str("local.retention.ms"), wire_str("-2")},
+        {wire_str("local.retention.bytes"), wire_str("-2")}};
+    request.configs.items = configs;
+    request.configs.count = ARRAY_LENGTH(configs);
+    request.name = wire_str("frozen");
+    assert_false(restore()->is_taking_over);
+}
+
+static void a_partition_saves_its_inherited_settings(void **state)
+{
+    (void)state;
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "message.max.bytes", "2000000");
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    damage_objects("old/*/cluster/*");
+    request.skip_groups = true;
+    restore();
+    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
+    assert_true(str_equal(image_config_value(image, IMAGE_RESOURCE_TOPIC, "t", "max.message.bytes"),
+                          "2000000"));
+}
+
 static void restores_with_versioned_rows(void **state)
 {
     (void)state;
@@ -649,6 +683,7 @@ static void a_take_over_keeps_aborted_records_hidden(void **state)
 static void a_held_topic_keeps_its_rows_until_the_purge(void **state)
 {
     (void)state;
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "10000");
     replace_cluster(ONE_BROKER);
     brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "10000");
     restore();
@@ -758,6 +793,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
         RESTORE_TEST(restores_with_versioned_rows),
+        RESTORE_TEST(takes_over_unless_copying_is_disabled),
+        RESTORE_TEST(a_partition_saves_its_inherited_settings),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),
         RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
         RESTORE_TEST(a_take_over_needs_no_high_watermark),

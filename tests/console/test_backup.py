@@ -115,7 +115,7 @@ class Backup(unittest.TestCase):
         self.assertRegex(new.run("backup restore '*' --source old/", 1), '(?s)not backed up.*orders  left out: the topic exists')
         self.assertEqual((new.read('orders'), len(new.partitions('scratch'))), ([], 2))
 
-        restore = 'backup restore orders retention.ms=9d --source old/ --as copy --no-groups'
+        restore = 'backup restore orders retention.ms=9d --source old/ --as copy --no-groups --borrow'
         self.assertIn('depends on', new.run(restore + ' --acls --quotas --dry-run --read-only'))
         self.assertNotIn('depends on', new.run(restore + ' remote.storage.enable=false --dry-run'))
         new.run(restore)
@@ -160,7 +160,7 @@ class Backup(unittest.TestCase):
         self.assertIn(missing.name, new.run('backup list orders --source old/', 1))
         self.assertRegex(new.run('backup restore orders --source old/', 1), '--on-gap.*' + missing.name)
         for side, offsets, expected in ('before', '0 to 9', records[:10]), ('after', '20 to 29', records[20:]):
-            self.assertRegex(new.run('backup restore orders --source old/ --as %s --on-gap keep-%s' % (side, side)),
+            self.assertRegex(new.run('backup restore orders --source old/ --as %s --on-gap keep-%s' % (side, side), 1),
                              '(?s)offsets %s.*has left out records' % offsets)
             self.assertEqual(new.read(side), expected)
             self.assertIn(missing.name, str(new.status(side)['restore']['differences']))
@@ -168,6 +168,7 @@ class Backup(unittest.TestCase):
         damaged, = self.store.glob('old/plain-*/0/*.log')
         intact = damaged.read_bytes()
         damaged.write_bytes(intact[:-3] + b'bad')
+        self.assertIn('Partly done', new.run('backup restore plain --source old/ --as cut --on-gap keep-before', 1))
         self.assertIn('Started', new.run('backup restore plain --source old/ --no-wait'))
         self.wait_for_check(new, 'the restore of plain is failing')
         self.assertRegex(new.run('backup status'), '(?s)partitions done.*' + damaged.stem)

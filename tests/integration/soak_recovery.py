@@ -55,7 +55,7 @@ class Recovery:
         copy = 'restored-' + topic
         # The original can exceed retention.bytes, because its overlapping remote segments are not counted. The copy must keep those records.
         self.run('backup restore %s --as %s --no-groups remote.backup.target.ms=-1 deleted.topic.retention.ms=0 retention.ms=-1 '
-                 'retention.bytes=-1' % (topic, copy))
+                 'retention.bytes=-1 --borrow' % (topic, copy))
         records = self.read(copy)
         self.run('topic delete %s --confirm %s' % (copy, copy))
         return records

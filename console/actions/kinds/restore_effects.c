@@ -42,7 +42,8 @@ static bool add_gains(const struct restore_effects *effects, struct action_plan 
     if (c->source->is_own) { /* The current rules are newer than the saved ones. */
         before = after;
         before.topic = t->name;
-    } else if (!catalog_has_settings(c) && c->source->acl_count == 0) {
+    } else if (!catalog_has_settings(c) && c->source->time_ms >= 0 && c->source->acl_count == 0) {
+        /* A cluster without any ACL was open, or only its super users could use it. */
         before.default_access = BACKUP_ACCESS_UNCHECKED;
     }
     if (c->options.with_acls) {
