@@ -11,7 +11,7 @@
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
-#   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS and Garage
+#   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS and Garage; 20 restores of Kafka Streams
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
@@ -76,7 +76,7 @@ for suite in "$@"; do
     fi
 done
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (interop|kafka-tests|soak)\  ]]; then
+if [[ " $* " =~ \ (disaster|interop|kafka-tests|soak)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 failed=

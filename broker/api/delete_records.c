@@ -1,7 +1,8 @@
 /* DeleteRecords (KIP-107).
  *
  * Happy path: the leader advances the log start offset of each partition, waits for the followers
- * to do the same and for the checkpoints, and responds with the low watermarks.
+ * to do the same and for the checkpoints, and responds with the low watermarks. On a topic with
+ * a backup history, it first waits for the upload of the records, for up to half of the timeout.
  *
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
@@ -13,6 +14,7 @@
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */
 enum { MIN_TIMEOUT_MS = 500 };
+enum { BACKUP_WAIT_MAX_MS = 10000, BACKUP_POLL_MS = 100 };
 
 struct delete_records;
 
@@ -22,7 +24,7 @@ struct delete_part {
     struct delete_records_response_partition *out;
     struct uuid topic_id;
     int64_t offset;
-    bool waiting;
+    enum { PART_DONE, PART_AWAITS_BACKUP, PART_AWAITS_FOLLOWERS } state;
 };
 
 struct delete_records {
@@ -32,6 +34,8 @@ struct delete_records {
     int32_t part_count;
     int32_t waiting;
     struct env_timer timeout;
+    struct env_timer backup_poll;
+    int64_t backup_deadline_ms;
     const char *requester;
     struct audit_batch audit;
 };
@@ -46,6 +50,7 @@ static void fail(struct delete_part *part, enum kafka_error error)
 static void finish(struct delete_records *operation)
 {
     env_timer_cancel(operation->request->api->env, &operation->timeout);
+    env_timer_cancel(operation->request->api->env, &operation->backup_poll);
     request_respond(operation->request, operation->response);
 }
 
@@ -72,8 +77,8 @@ static void on_replica_changed(struct replica_watch *watch)
 {
     struct delete_part *part = CONTAINER_OF(watch, struct delete_part, watch);
     struct delete_records *operation = part->operation;
-    ASSERT(part->waiting && operation->waiting > 0);
-    part->waiting = false;
+    ASSERT(part->state == PART_AWAITS_FOLLOWERS && operation->waiting > 0);
+    part->state = PART_DONE;
     operation->waiting--;
     struct replica *replica = replicas_find(operation->request->api->replicas, &part->topic_id,
                                             part->out->partition_index);
@@ -90,7 +95,7 @@ static void on_replica_changed(struct replica_watch *watch)
 static void wait_on(struct delete_part *part, struct replica *replica)
 {
     part->watch.fire = on_replica_changed;
-    part->waiting = true;
+    part->state = PART_AWAITS_FOLLOWERS;
     part->operation->waiting++;
     replica_watch(replica, &part->watch);
 }
@@ -98,9 +103,11 @@ static void wait_on(struct delete_part *part, struct replica *replica)
 static void cancel_waits(struct delete_records *operation)
 {
     FOR_EACH_MUTABLE(part, operation->parts, operation->part_count) {
-        if (part->waiting) {
+        if (part->state == PART_AWAITS_FOLLOWERS) {
             replica_watch_cancel(&part->watch);
-            part->waiting = false;
+        }
+        if (part->state != PART_DONE) {
+            part->state = PART_DONE;
             fail(part, KAFKA_REQUEST_TIMED_OUT);
         }
     }
@@ -118,6 +125,7 @@ static void on_cancel(struct request *request)
 {
     struct delete_records *operation = request->state;
     env_timer_cancel(request->api->env, &operation->timeout);
+    env_timer_cancel(request->api->env, &operation->backup_poll);
     cancel_waits(operation);
 }
 
@@ -135,6 +143,49 @@ static enum kafka_error advance_log_start(struct delete_part *part, struct repli
     return error;
 }
 
+/* `replica` is NULL if it has gone while the deletion waited for the backup. */
+static void start_deletion(struct delete_part *part, struct replica *replica)
+{
+    struct delete_records *operation = part->operation;
+    struct env *env = operation->request->api->env;
+    enum kafka_error error = replica != NULL ? replica_check_deletion(replica, &part->offset)
+                                             : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (error == KAFKA_NONE && replica_back_up_before_deletion(replica, &part->offset) &&
+        env_now_ms(env) < operation->backup_deadline_ms) {
+        part->state = PART_AWAITS_BACKUP;
+        operation->waiting++;
+        operation->request->must_finish = true;
+        env_timer_after(env, &operation->backup_poll, BACKUP_POLL_MS);
+        return;
+    }
+    if (error == KAFKA_NONE) {
+        error = advance_log_start(part, replica);
+    }
+    if (error != KAFKA_NONE) {
+        fail(part, error);
+    } else if (!try_complete(part, replica)) {
+        wait_on(part, replica);
+    }
+}
+
+static void poll_backups(struct env_timer *timer)
+{
+    struct delete_records *operation = CONTAINER_OF(timer, struct delete_records, backup_poll);
+    struct api_context *api = operation->request->api;
+    FOR_EACH_MUTABLE(part, operation->parts, operation->part_count) {
+        if (part->state == PART_AWAITS_BACKUP) {
+            part->state = PART_DONE;
+            operation->waiting--;
+            start_deletion(
+                part, replicas_find(api->replicas, &part->topic_id, part->out->partition_index));
+        }
+    }
+    audit_write(api->env, &operation->audit, true);
+    if (operation->waiting == 0) {
+        finish(operation);
+    }
+}
+
 static void delete_one(struct delete_part *part, const struct image_topic *topic, int64_t offset)
 {
     struct request *request = part->operation->request;
@@ -147,12 +198,9 @@ static void delete_one(struct delete_part *part, const struct image_topic *topic
     if (error == KAFKA_NONE) {
         part->offset = offset;
         part->topic_id = topic->id;
-        error = advance_log_start(part, replica);
-    }
-    if (error != KAFKA_NONE) {
+        start_deletion(part, replica);
+    } else {
         fail(part, error);
-    } else if (!try_complete(part, replica)) {
-        wait_on(part, replica);
     }
 }
 
@@ -189,6 +237,9 @@ void api_delete_records(struct request *request)
     operation->request = request;
     operation->response = api_response(request);
     operation->requester = api_requester(request);
+    int64_t timeout_ms = body->timeout_ms > MIN_TIMEOUT_MS ? body->timeout_ms : MIN_TIMEOUT_MS;
+    operation->backup_poll.fire = poll_backups;
+    operation->backup_deadline_ms = request->arrived_ms + MIN(timeout_ms / 2, BACKUP_WAIT_MAX_MS);
     delete_all(operation);
     audit_write(request->api->env, &operation->audit, true);
     if (operation->waiting == 0) {
@@ -198,6 +249,5 @@ void api_delete_records(struct request *request)
     request->state = operation;
     request->cancel = on_cancel;
     operation->timeout.fire = on_timeout;
-    int64_t timeout_ms = body->timeout_ms > MIN_TIMEOUT_MS ? body->timeout_ms : MIN_TIMEOUT_MS;
     env_timer_set(request->api->env, &operation->timeout, request->arrived_ms + timeout_ms);
 }

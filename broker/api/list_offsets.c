@@ -238,6 +238,12 @@ static void fill_latest(struct request *request, struct list_offsets_response_pa
     }
     out->offset = visible_end_offset(request, replica);
     set_epoch(request, out, replica_leader_epoch(replica));
+    const struct list_offsets_request *body = request->body;
+    if (body->include_exposure && body->replica_id >= 0) {
+        struct backup_status backup = replica_backup(replica).status;
+        out->exposure_ms =
+            backup.is_exposed ? env_now_ms(request->api->env) - backup.exposed_since_ms : 0;
+    }
 }
 
 /* As in Kafka, an offset that the client cannot read yet is reported as -1. */

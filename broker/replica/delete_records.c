@@ -7,7 +7,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 
-enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)
+enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset)
 {
     RETURN_IF_ERROR(replica_check(replica, -1, true));
     if (replica->settings->log.compacted && !replica->settings->log.cleanup_delete) {
@@ -22,6 +22,18 @@ enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset
     if (*offset < 0 || *offset > replica->high_watermark) {
         return KAFKA_OFFSET_OUT_OF_RANGE;
     }
+    return KAFKA_NONE;
+}
+
+bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset)
+{
+    ASSERT(replica->leading && *offset >= 0);
+    return replica->backup != NULL && tiered_partition_prepare_deletion(replica->backup, offset);
+}
+
+enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)
+{
+    RETURN_IF_ERROR(replica_check_deletion(replica, offset));
     ASSERT(replica->leading && *offset <= log_end(replica->log));
     if (*offset > log_start(replica->log)) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: deleting records below offset %lld",

@@ -302,6 +302,10 @@ bool replica_append_is_local_done(const struct replica_append *append);
  * Errors: OFFSET_OUT_OF_RANGE if *offset is negative or above the high watermark, POLICY_VIOLATION
  * for a compact-only topic, and the errors of replica_check. */
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset);
+/* Does the same, except for the deletion itself. */
+enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset);
+/* Calls tiered_partition_prepare_deletion() with a checked offset. False without a backup. */
+bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset);
 /* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
  * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);

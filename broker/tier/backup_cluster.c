@@ -9,36 +9,25 @@
  * the same folder only if older software created both with one id. The second then writes nothing.
  */
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/metadata/security_entries.h"
-#include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_settings.h"
-#include "common/wire/kafka_error.h"
+#include "broker/tier/backup_offsets.h"
+#include "broker/tier/format/backup_checkpoints.h"
+#include "common/base/hash.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/held_topic.h"
-#include "common/wire/messages/list_groups.h"
-#include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/stored_values.h"
 
 enum {
-    FETCH_WINDOW = 32,
-    ABSENT_ROUNDS_MAX = 2,
-    GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3
-};
-
-struct offset_list {
-    struct backup_cluster_offset *items;
-    size_t count;
-    size_t capacity;
-};
-
-struct saved_group {
-    UT_hash_handle hh;
-    struct backup_cluster_offset *offsets; /* Their metadata follows them in the same block. */
-    size_t bytes;
-    int32_t offset_count;
-    int32_t absent_rounds; /* The consecutive responses that have lacked a saved offset. */
-    char id[];
+    /* A checkpoint takes a put and a deletion, so a busy cluster writes one only in every eighth
+     * round. A quiet cluster saves up for several in a row. */
+    ROUNDS_PER_CHECKPOINT = 8,
+    CHECKPOINT_BURST = 8,
+    CHECKPOINT_IDS_PER_WRITER = 1 << 20,
+    /* An open transaction moves a cut back by up to its timeout. */
+    CHECKPOINT_MARGIN_MS = 3600000
 };
 
 /* A job has this struct to itself, except for is_running. */
@@ -53,10 +42,12 @@ struct cluster_description {
     struct tiered_key *described; /* The last partition of each backed-up topic. */
     size_t described_count;
     size_t described_capacity;
-    struct saved_group *groups;
-    struct saved_group *next_group; /* The next one to fetch. */
-    size_t group_bytes;
-    struct err_text problem; /* Why some offsets are not current, or "". */
+    struct backup_offsets offsets;
+    uint64_t content_hash;
+    struct backup_checkpoint current; /* Identifies the content with that hash. */
+    struct backup_checkpoints checkpoints;
+    bool has_listed_checkpoints; /* And no put or deletion has failed since. */
+    int64_t checkpoint_due_ms;   /* On the monotonic clock. */
 };
 
 struct cluster_task {
@@ -64,102 +55,21 @@ struct cluster_task {
     struct cluster_description *cluster;
     struct image *image;
     bool was_quorum_recovered;
+    int64_t interval_ms;
+    int64_t expiry_ms;
+    int64_t history_ms; /* The longest of any topic, with its target. */
     struct backup_cluster content;
     struct arena arena;
     enum err error;
     struct err_text text;
 };
 
-static bool has_group_room(struct cluster_description *cluster, size_t bytes)
-{
-    if (cluster->group_bytes + bytes > GROUPS_MAX_BYTES) {
-        err_set(&cluster->problem, "the committed offsets exceed %d bytes; delete unused groups",
-                GROUPS_MAX_BYTES);
-        return false;
-    }
-    cluster->group_bytes += bytes;
-    return true;
-}
-
-/* Returns the group, which it adds if necessary, or NULL if there is no room. */
-static struct saved_group *get_group(struct cluster_description *cluster, struct wire_str id)
-{
-    size_t size = (size_t)id.size;
-    struct saved_group *group = HASH_GET(cluster->groups, id.data, size);
-    if (group == NULL && has_group_room(cluster, sizeof *group + size)) {
-        group = mem_zalloc(sizeof *group + size + 1);
-        memcpy(group->id, id.data, size);
-        HASH_ADD_KEYPTR(hh, cluster->groups, group->id, (unsigned)size, group);
-    }
-    return group;
-}
-
-/* Copies the offsets if there is room. Frees a group that has none. */
-static void save_offsets(struct cluster_description *cluster, struct saved_group *group,
-                         const struct backup_cluster_offset *offsets, size_t count)
-{
-    size_t bytes = count * sizeof *offsets;
-    FOR_EACH(offset, offsets, count) {
-        bytes += (size_t)offset->metadata.size;
-    }
-    if (!has_group_room(cluster, bytes - MIN(bytes, group->bytes))) {
-        return;
-    }
-    cluster->group_bytes -= group->bytes - MIN(bytes, group->bytes);
-    void *replaced = group->offsets; /* `offsets` may point to its metadata. */
-    if (count == 0) {
-        mem_free(replaced);
-        cluster->group_bytes -= sizeof *group + group->hh.keylen;
-        HASH_DEL(cluster->groups, group);
-        mem_free(group);
-        return;
-    }
-    group->offsets = memcpy(mem_zalloc(bytes), offsets, count * sizeof *offsets);
-    group->offset_count = (int32_t)count;
-    group->bytes = bytes;
-    char *text = (char *)(group->offsets + count);
-    FOR_EACH_MUTABLE(offset, group->offsets, count) {
-        offset->metadata.data = memcpy(text, offset->metadata.data, (size_t)offset->metadata.size);
-        text += offset->metadata.size;
-    }
-    mem_free(replaced);
-}
-
-DEFINE_ORDER(compare_saved_offsets, struct backup_cluster_offset,
-             memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
-             COMPARE(a->partition, b->partition))
-
-/* Saves and frees `current`, and keeps the `old` offsets that it lacks for some rounds. OffsetFetch
- * hides a held topic, and the coordinator may learn of a deletion earlier, or of an undelete later,
- * than this broker. */
-static void merge_offsets(struct cluster_description *cluster, const struct image *image,
-                          struct saved_group *group, struct offset_list current,
-                          const struct backup_cluster_offset *old, int32_t old_count)
-{
-    size_t sorted_count = current.count;
-    bool has_absent = false;
-    ARRAY_SORT(current.items, current.count, compare_saved_offsets);
-    FOR_EACH(offset, old, old_count) {
-        bool may_return = group->absent_rounds < ABSENT_ROUNDS_MAX &&
-                          image_topic_by_id(image, &offset->topic_id) != NULL;
-        if ((may_return || backups_keep_deleted(image, &offset->topic_id)) &&
-            ARRAY_SEARCH(offset, current.items, sorted_count, compare_saved_offsets) == NULL) {
-            *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
-            has_absent |= may_return;
-        }
-    }
-    group->absent_rounds = has_absent ? group->absent_rounds + 1 : 0;
-    save_offsets(cluster, group, current.items, current.count);
-    mem_free(current.items);
-}
-
 void cluster_description_free(struct tier *tier)
 {
     struct cluster_description *cluster = tier->cluster;
     if (cluster != NULL) {
-        HASH_FOREACH(group, cluster->groups) {
-            save_offsets(cluster, group, NULL, 0);
-        }
+        backup_offsets_free(&cluster->offsets);
+        mem_free(cluster->checkpoints.items);
         mem_free(cluster->described);
         mem_free(cluster);
         tier->cluster = NULL;
@@ -307,7 +217,6 @@ static void describe_cluster(struct cluster_task *task)
                   image_topic_count(image) + stored_table_count(image, STORED_HELD_TOPICS));
     ITEMS_RESERVE(&task->arena, out->acls, image_entry_count(image, IMAGE_ACL));
     ITEMS_RESERVE(&task->arena, out->quotas, image_entry_count(image, IMAGE_QUOTA));
-    ITEMS_RESERVE(&task->arena, out->groups, HASH_COUNT(task->cluster->groups));
     FOR_EACH_TOPIC(topic, image) {
         add_topic(task, topic);
     }
@@ -329,15 +238,7 @@ static void describe_cluster(struct cluster_task *task)
     }
     add_rows(task);
     add_deleted_topics(task);
-    HASH_FOREACH(group, task->cluster->groups) {
-        out->groups.items[out->groups.count] = (struct backup_cluster_group){
-            .group_id = {group->id, (int32_t)group->hh.keylen},
-            .offsets = {.items = group->offsets, .count = group->offset_count}};
-        out->groups.count += group->offset_count > 0;
-        if (group->offset_count == 0) { /* Its first fetch has failed. */
-            save_offsets(task->cluster, group, NULL, 0);
-        }
-    }
+    backup_offsets_describe(&task->cluster->offsets, out, &task->arena);
 }
 
 static void remember_topics(struct cluster_description *cluster,
@@ -378,18 +279,63 @@ static enum err load_cluster(struct cluster_task *task, const struct remote_call
                                  "and then delete that folder");
     }
     remember_topics(cluster, old);
-    FOR_EACH_ITEM(stored, old->groups) {
-        struct saved_group *group = get_group(cluster, stored->group_id);
-        struct offset_list current = {0};
-        if (group != NULL) {
-            FOR_EACH(offset, group->offsets, group->offset_count) {
-                *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
-            }
-            group->absent_rounds = 0;
-            merge_offsets(cluster, task->image, group, current, stored->offsets.items,
-                          stored->offsets.count);
-        }
+    backup_offsets_adopt(&cluster->offsets, task->image, old);
+    return ERR_NONE;
+}
+
+/* Hashes a description, apart from what also changes in an idle cluster. */
+static uint64_t hash_content(struct backup_cluster content)
+{
+    LOCAL_WIRE_OUT(out);
+    content.time_ms = content.metadata_offset = content.next_producer_id = 0;
+    (void)wire_encode(&wire_backup_cluster, 0, &content, &out); /* The write reports an error. */
+    return hash_bytes(out.bytes.data, out.bytes.size);
+}
+
+/* Returns the earliest time of which a recovery point may need the group offsets. */
+static int64_t oldest_cut_ms(const struct cluster_task *task)
+{
+    const struct backup_offsets *offsets = &task->cluster->offsets;
+    int64_t time_ms = offsets->exposure_count == offsets->range_count
+                          ? task->expiry_ms - offsets->max_exposure_ms
+                          : 0;
+    FOR_EACH_ITEM(topic, task->content.topics) {
+        time_ms = topic->deleted_ms > 0 ? MIN(time_ms, topic->deleted_ms) : time_ms;
     }
+    FOR_EACH_ITEM(topic, task->content.deleted_topics) {
+        time_ms = MIN(time_ms, topic->deleted_ms);
+    }
+    return MAX(time_ms - CHECKPOINT_MARGIN_MS, 0) - task->history_ms;
+}
+
+/* Writes the description, and a checkpoint of it if one is due. */
+static enum err write_cluster(struct cluster_task *task, const struct remote_call *call,
+                              const struct backup_location *location)
+{
+    struct cluster_description *cluster = task->cluster;
+    struct backup_checkpoints *all = &cluster->checkpoints;
+    int64_t stored_id = all->count > 0 ? all->items[all->count - 1].id : 0;
+    uint64_t hash = hash_content(task->content);
+    if (hash != cluster->content_hash || cluster->current.id < stored_id) {
+        cluster->content_hash = hash;
+        cluster->current.id = MAX(cluster->current.id, stored_id) + 1;
+        cluster->current.changed_ms = task->content.time_ms;
+    }
+    task->content.checkpoint_id = cluster->current.id;
+    task->content.changed_ms = cluster->current.changed_ms;
+    RETURN_IF_ERROR(backup_write(call, location, &cluster->cursor, &task->content, &task->text));
+    cluster->is_written = true;
+    cluster->has_listed_checkpoints = false;
+    if (cluster->current.id > stored_id && cluster->started_ms >= cluster->checkpoint_due_ms) {
+        int64_t period_ms = ROUNDS_PER_CHECKPOINT * task->interval_ms;
+        RETURN_IF_ERROR(backup_add_checkpoint(call, location, all, &task->content, &task->text));
+        cluster->checkpoint_due_ms =
+            period_ms +
+            MAX(cluster->checkpoint_due_ms, cluster->started_ms - CHECKPOINT_BURST * period_ms);
+    }
+    RETURN_IF_ERROR(
+        backup_prune_checkpoints(call, location, all, oldest_cut_ms(task), &task->text));
+    cluster->has_listed_checkpoints = true;
     return ERR_NONE;
 }
 
@@ -400,7 +346,12 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     struct remote_call call = tier_call(cluster->tier, fs);
     struct backup_location location =
         tier_locate_description(cluster->tier, (struct tiered_key){0});
-    task->error = cluster->is_written ? ERR_NONE : load_cluster(task, &call, &location);
+    if (!cluster->has_listed_checkpoints) {
+        task->error = backup_list_checkpoints(&call, &location, &cluster->checkpoints, &task->text);
+    }
+    if (task->error == ERR_NONE && !cluster->is_written) {
+        task->error = load_cluster(task, &call, &location);
+    }
     if (task->error != ERR_NONE) {
         return;
     }
@@ -417,7 +368,7 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     }
     describe_cluster(task);
     remember_topics(cluster, &task->content);
-    task->error = backup_write(&call, &location, &cluster->cursor, &task->content, &task->text);
+    task->error = write_cluster(task, &call, &location);
 }
 
 static void cluster_finished(void *ctx)
@@ -425,9 +376,8 @@ static void cluster_finished(void *ctx)
     struct cluster_task *task = ctx;
     struct cluster_description *cluster = task->cluster;
     struct tier *tier = cluster->tier;
-    struct err_text *text = task->error != ERR_NONE ? &task->text : &cluster->problem;
+    struct err_text *text = task->error != ERR_NONE ? &task->text : &cluster->offsets.problem;
     cluster->is_running = false;
-    cluster->is_written |= task->error == ERR_NONE;
     if (text->text[0] == '\0' || tier->is_stopping) {
         tier_reset_backoff(&tier->cluster_backoff);
         return;
@@ -453,8 +403,23 @@ static bool is_replaced(const struct cluster_description *cluster)
     return first == NULL || first->leader_epoch != cluster->leader_epoch;
 }
 
-static void submit_cluster_task(struct cluster_description *cluster)
+static int64_t longest_history_ms(const struct tier *tier)
 {
+    int64_t history_ms = tier_history_ms(tier, NULL);
+    int64_t target_ms = 0;
+    FOR_EACH_TOPIC(topic, tier->config.image) {
+        const struct image_configs *configs =
+            image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic->name);
+        history_ms = MAX(history_ms, tier_history_ms(tier, configs));
+        target_ms = MAX(target_ms, tier_backup_target_ms(tier, configs));
+    }
+    return env_deadline_ms(history_ms, target_ms);
+}
+
+static void submit_cluster_task(struct backup_offsets *offsets)
+{
+    struct cluster_description *cluster =
+        CONTAINER_OF(offsets, struct cluster_description, offsets);
     static const struct env_task_ops ops = {cluster_run, cluster_finished, cluster_release};
     struct tier *tier = cluster->tier;
     if (is_replaced(cluster) || !ownership_permits(tier)) { /* Fetching may have taken long. */
@@ -467,120 +432,10 @@ static void submit_cluster_task(struct cluster_description *cluster)
     add_settings(task);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
     task->content.time_ms = env_timestamp_ms(tier->env);
+    task->interval_ms = tier_backup_interval_ms(tier);
+    task->expiry_ms = env_expiry_ms(tier->env);
+    task->history_ms = longest_history_ms(tier);
     tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
-}
-
-static void fetch_next_groups(struct cluster_description *cluster);
-
-/* Returns true, and notes the problem, if a coordinator has not answered fully. */
-static bool note_failure(struct rpc_entry *entry, const struct client_result *result,
-                         enum kafka_error code)
-{
-    if (result->response == NULL || code != KAFKA_NONE) {
-        err_set(
-            &((struct cluster_description *)entry->ctx)->problem,
-            "the offsets of some groups are outdated, because broker %d has not supplied them: %s",
-            entry->broker_id, code != KAFKA_NONE ? kafka_error_name(code) : result->error_message);
-    }
-    return result->response == NULL || code != KAFKA_NONE;
-}
-
-static void on_offsets_fetched(struct rpc_entry *entry, const struct client_result *result)
-{
-    struct cluster_description *cluster = entry->ctx;
-    const struct image *image = cluster->tier->config.image;
-    const struct offset_fetch_response *response = result->response;
-    if (!note_failure(entry, result, response != NULL ? response->error_code : KAFKA_NONE)) {
-        struct saved_group *group = get_group(cluster, entry->key);
-        struct offset_list fetched = {0};
-        FOR_EACH_ITEM(named, response->topics) {
-            const struct image_topic *topic =
-                image_topic_by_text(image, named->name.data, (size_t)named->name.size);
-            if (topic == NULL ||
-                !tier_is_backed_up(cluster->tier,
-                                   image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
-                continue;
-            }
-            FOR_EACH_ITEM(partition, named->partitions) {
-                *MEM_PUSH(fetched.items, fetched.count,
-                          fetched.capacity) = (struct backup_cluster_offset){
-                    .topic_id = topic->id,
-                    .partition = partition->partition_index,
-                    .offset = partition->committed_offset,
-                    .metadata = partition->metadata.size > 0 ? partition->metadata : wire_str("")};
-                fetched.count -= partition->committed_offset < 0;
-            }
-        }
-        merge_offsets(cluster, image, group, fetched, group->offsets, group->offset_count);
-    }
-    fetch_next_groups(cluster);
-}
-
-static const void *build_group_request(struct rpc_entry *const *entries, int32_t count,
-                                       struct arena *arena)
-{
-    static const struct list_groups_request list;
-    struct offset_fetch_request fetch = {.group_id = entries[count - 1]->key, .topics.count = -1};
-    return entries[0]->coordinator != NULL ? arena_dup(arena, &fetch, sizeof fetch) : &list;
-}
-
-static void fetch_next_groups(struct cluster_description *cluster)
-{
-    static const struct rpc_entry_type type = {WIRE_OFFSET_FETCH,
-                                               2,
-                                               7,
-                                               RPC_CHANNEL_METRICS,
-                                               sizeof(struct rpc_entry),
-                                               .build_request = build_group_request,
-                                               .done = on_offsets_fetched};
-    struct tier *tier = cluster->tier;
-    if (!list_empty(&tier->group_requests)) {
-        return;
-    }
-    if (cluster->next_group == NULL) {
-        submit_cluster_task(cluster);
-        return;
-    }
-    for (int i = 0; i < FETCH_WINDOW && cluster->next_group != NULL; i++) {
-        const struct saved_group *group = cluster->next_group;
-        struct rpc_entry *entry = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
-        entry->coordinator = &internal_topics[COORDINATOR_GROUP];
-        entry->key = (struct wire_str){arena_dup(&entry->arena, group->id, group->hh.keylen),
-                                       (int32_t)group->hh.keylen};
-        entry->ctx = cluster;
-        cluster->next_group = group->hh.next;
-    }
-}
-
-static void on_groups_listed(struct rpc_entry *entry, const struct client_result *result)
-{
-    struct cluster_description *cluster = entry->ctx;
-    const struct list_groups_response *response = result->response;
-    if (!note_failure(entry, result, response != NULL ? response->error_code : KAFKA_NONE)) {
-        FOR_EACH_ITEM(group, response->groups) {
-            if (!wire_str_is(group->protocol_type, "share")) {
-                (void)get_group(cluster, group->group_id);
-            }
-        }
-    }
-    cluster->next_group = cluster->groups;
-    fetch_next_groups(cluster);
-}
-
-static void list_groups_of(struct tier *tier, const struct image_broker *broker)
-{
-    static const struct rpc_entry_type type = {WIRE_LIST_GROUPS,
-                                               0,
-                                               3,
-                                               RPC_CHANNEL_METRICS,
-                                               sizeof(struct rpc_entry),
-                                               .build_request = build_group_request,
-                                               .done = on_groups_listed};
-    if (!broker->fenced) {
-        struct rpc_entry *entry = rpc_enqueue(tier->config.batcher, &type, &tier->group_requests);
-        entry->broker_id = broker->id;
-        entry->ctx = tier->cluster;
-    }
 }
 
 void cluster_description_review(struct tier *tier)
@@ -598,7 +453,11 @@ void cluster_description_review(struct tier *tier)
                                                 .started_ms = -1,
                                                 .tier = tier,
                                                 .topic_id = topic->id,
-                                                .cursor.epoch = image_offset(image)};
+                                                .cursor.epoch = image_offset(image),
+                                                .offsets = {tier, submit_cluster_task},
+                                                .current.id =
+                                                    image_offset(image) * CHECKPOINT_IDS_PER_WRITER,
+                                                .checkpoint_due_ms = INT64_MIN};
     }
     if (cluster == NULL || cluster->is_running) {
         return;
@@ -610,17 +469,6 @@ void cluster_description_review(struct tier *tier)
                 now_ms - cluster->started_ms >= tier_backup_interval_ms(tier))) {
         cluster->is_running = true;
         cluster->started_ms = now_ms;
-        cluster->problem.text[0] = '\0';
-        if (image_entry_count(image, IMAGE_ACL) > 0 &&
-            image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
-            /* Apache Kafka and 0.9.0 apply the groups' ACLs to a broker. ListGroups then omits
-             * groups silently, but OffsetFetch fails. */
-            struct uuid probe = env_random_uuid(tier->env);
-            (void)get_group(cluster, wire_str(UUID_TEXT(&probe)));
-        }
-        FOR_EACH_BROKER(broker, image) {
-            list_groups_of(tier, broker);
-        }
-        fetch_next_groups(cluster);
+        backup_offsets_fetch(&cluster->offsets);
     }
 }

@@ -11,6 +11,7 @@
 #include "broker/tier/backup.h"
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
+enum { DELETION_GRACE_MS = 3600000 }; /* How far beyond its target a backup may delay deletions. */
 
 /* Returns the first offset that a restore would lack. A replica that has not seen the description
  * assumes that the copied segments are described. */
@@ -110,4 +111,32 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
         status.exposed_since_ms = MIN(status.exposed_since_ms, env_now_ms(env) - age_ms);
     }
     return status;
+}
+
+bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset)
+{
+    struct tier *tier = partition->tier;
+    const char *topic = partition->remote->topic;
+    const struct image_configs *configs =
+        image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic);
+    int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
+    struct backup_status status = tiered_partition_backup(partition);
+    int64_t safe_offset = MAX(status.end_offset, log_start(partition->log));
+    if (*offset <= safe_offset || target_ms <= 0 || tier_history_ms(tier, configs) == 0 ||
+        log_disk_is_full(partition->log) ||
+        env_now_ms(tier->env) - status.exposed_since_ms - DELETION_GRACE_MS > target_ms) {
+        return false;
+    }
+    /* Kafka Streams repeats its request every 30 s. Each upload would add a segment. */
+    const char *suffix = strrchr(topic, '-');
+    if (suffix != NULL && strcmp(suffix, "-repartition") == 0) {
+        *offset = safe_offset;
+        return false;
+    }
+    struct log_segment_info last;
+    if (log_describe_segment(partition->log, *offset - 1, &last) && last.later_segments == 0) {
+        log_roll(partition->log);
+    }
+    tiered_partition_wake(partition);
+    return true;
 }

@@ -138,6 +138,10 @@ struct backup_status {
 
 /* Only a leader's result is meaningful. */
 struct backup_status tiered_partition_backup(const struct tiered_partition *partition);
+/* Lets a leader's records below *offset reach the backup's history before DeleteRecords removes
+ * them. Returns true if they are being uploaded, so that the caller should wait and ask again. For
+ * a repartition topic of Kafka Streams, lowers *offset to the backed-up end instead. */
+bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
 
 /* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
  * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of

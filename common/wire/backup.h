@@ -10,6 +10,7 @@ enum backup_section {
     BACKUP_QUOTAS,
     BACKUP_ROWS,
     BACKUP_DYNAMIC_DEFAULTS,
+    BACKUP_CHECKPOINT,
     BACKUP_SECTIONS
 };
 
@@ -54,3 +55,6 @@ enum backup_transfer {
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };
 
 enum { BACKUP_MAX_PROBLEMS = 20 };
+
+/* As the id of a checkpoint: no saved offsets are old enough, so the groups start again. */
+enum { BACKUP_NO_CHECKPOINT = -1 };

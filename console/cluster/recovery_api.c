@@ -153,9 +153,12 @@ static void collect_page(struct catalog *c, const struct describe_backup_respons
     }
     FOR_EACH_ITEM(problem, page->problems) {
         /* Each section repeats the problems of the cluster's description. */
-        if (section == BACKUP_TOPICS) {
+        if (section == BACKUP_TOPICS || section == BACKUP_CHECKPOINT) {
             CATALOG_ADD(c, c->problems, wire_str_dup(c->arena, problem->message));
         }
+    }
+    FOR_EACH_ITEM(from, page->checkpoints) {
+        c->checkpoint = *from;
     }
     collect_security(c, page);
     collect_settings(c, page);
@@ -239,9 +242,30 @@ static enum backup_section next_cluster_section(const struct catalog *c)
         [BACKUP_ACLS] = c->options.with_acls || c->source->acl_count > 0,
         [BACKUP_QUOTAS] = c->options.with_quotas,
         [BACKUP_ROWS] = catalog_has_settings(c),
-        [BACKUP_DYNAMIC_DEFAULTS] = catalog_has_settings(c) && c->options.with_defaults};
+        [BACKUP_DYNAMIC_DEFAULTS] = catalog_has_settings(c) && c->options.with_defaults,
+        [BACKUP_CHECKPOINT] = !c->has_old_broker && !c->options.skips_groups};
     int next = FIND_INDEX(i, BACKUP_SECTIONS, i > c->request.section && is_needed[i]);
     return c->previews_restore && next >= 0 ? (enum backup_section)next : BACKUP_SECTIONS;
+}
+
+/* Asks for the group offsets that fit what the selected partitions will contain. */
+static void add_cuts(struct catalog *c)
+{
+    FOR_EACH_ITEM(t, c->topics) {
+        FOR_EACH_MUTABLE(p, t->partitions.items, t->partitions.count) {
+            struct describe_backup_request_cut cut = {.topic_id = t->is.topic_id};
+            struct wire_value to = {.at = &cut, .type = &wire_struct_describe_backup_request_cut};
+            struct wire_value from = {.at = &p->is,
+                                      .type = &wire_struct_describe_backup_response_partition};
+            wire_value_copy(to, from, c->arena);
+            FOR_EACH_ITEM(problem, p->problems) {
+                if (c->options.on_gap == RESTORE_GAP_KEEP_BEFORE && problem->start_offset >= 0) {
+                    cut.stable_offset = MIN(cut.stable_offset, problem->start_offset);
+                }
+            }
+            CATALOG_ADD(c, c->request.cuts, cut);
+        }
+    }
 }
 
 static enum backup_section next_section(struct catalog *c)
@@ -270,6 +294,7 @@ bool catalog_advance(struct catalog *c, const void *response)
         c->request.key_prefix = wire_str(c->options.key_prefix);
         c->request.verify = c->options.verifies;
         c->request.with_defaults = c->options.with_defaults;
+        c->checkpoint.limiting_cut = -1;
         return true;
     }
     const struct describe_backup_response *page =
@@ -283,6 +308,9 @@ bool catalog_advance(struct catalog *c, const void *response)
         err_set(&c->error, "the backup's description exceeds 512 MiB; select fewer topics");
     } else if (page->next_cursor < 0) {
         c->request.section = (int8_t)next_section(c);
+    }
+    if (c->request.section == BACKUP_CHECKPOINT) {
+        add_cuts(c);
     }
     return c->error.text[0] == '\0' && c->request.section != BACKUP_SECTIONS;
 }

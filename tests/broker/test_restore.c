@@ -11,6 +11,7 @@
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/restore_topic.h"
@@ -187,6 +188,12 @@ static void commit(const char *group, int64_t offset)
     assert_int_equal(response->topics.items->partitions.items->error_code, KAFKA_NONE);
 }
 
+static void commit_and_save(const char *group, int64_t offset)
+{
+    commit(group, offset);
+    brokers_run(f.cluster, 6000);
+}
+
 static void fail_gets(const char *key_part)
 {
     sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
@@ -269,8 +276,9 @@ static void restores_with_versioned_rows(void **state)
 static void borrows_segments_and_never_deletes_them(void **state)
 {
     (void)state;
-    brokers_produce(f.cluster, "t", END + 1);
-    commit("g", END + 1);
+    brokers_produce(f.cluster, "t", END);
+    commit_and_save("g", END + 1);
+    brokers_produce(f.cluster, "t", 1);
     replace_cluster(THREE_BROKERS);
     size_t objects = count_old_objects();
     fail_gets(".log");
@@ -584,8 +592,9 @@ static void a_claim_raises_the_generation(void **state)
 static void a_delayed_report_does_not_rewind_a_group(void **state)
 {
     (void)state;
-    brokers_produce(f.cluster, "t", END + 1);
-    commit("g", 7);
+    brokers_produce(f.cluster, "t", END);
+    commit_and_save("g", 7);
+    brokers_produce(f.cluster, "t", 1);
     replace_cluster(ONE_BROKER);
     struct uuid id = send_restore(KAFKA_NONE)->topic_id;
     fail_gets("/cluster/");
@@ -599,6 +608,143 @@ static void a_delayed_report_does_not_rewind_a_group(void **state)
     }
     await_done(id);
     assert_int_equal(stable_offset(&f), 7);
+}
+
+static void a_group_resumes_at_the_last_offset_from_before_the_cut(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END);
+    commit_and_save("g", 3);
+    commit_and_save("g", 7);
+    brokers_produce(f.cluster, "t", 1); /* This output never reaches the store. */
+    commit("g", 8);
+    replace_cluster(ONE_BROKER);
+    assert_int_equal(restore()->offset_count, 1);
+    assert_int_equal(stable_offset(&f), 7);
+}
+
+static void a_group_that_began_after_the_cut_starts_at_the_first_record(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    commit("g", 8);
+    replace_cluster(ONE_BROKER);
+    restore();
+    assert_int_equal(stable_offset(&f), 0);
+}
+
+static size_t count_checkpoints_after(int64_t wait_ms)
+{
+    struct saved_objects saved = {0};
+    brokers_run(f.cluster, wait_ms);
+    sim_store_walk(f.cluster->sim, save_object, &saved);
+    return ARRAY_SUM(size_t, key, saved.keys, saved.count, strstr(*key, "/checkpoints/") != NULL);
+}
+
+static void only_changes_add_checkpoints_and_at_a_limited_rate(void **state)
+{
+    (void)state;
+    commit_and_save("g", 0);
+    size_t count = count_checkpoints_after(0);
+    assert_int_equal(count_checkpoints_after(40000), count);
+    for (int round = 1; round <= 80; round++) {
+        commit("g", round);
+        brokers_run(f.cluster, 500);
+    }
+    assert_in_range(count_checkpoints_after(0) - count, 10, 20);
+}
+
+/* Returns the low watermark. */
+static int64_t delete_records(const char *topic, int64_t offset)
+{
+    struct delete_records_request body = {.timeout_ms = 6000};
+    ITEMS_NEW(&f.arena, body.topics, 1)->name = wire_str(topic);
+    ITEMS_NEW(&f.arena, body.topics.items->partitions, 1)->offset = offset;
+    const struct delete_records_response *response = call(1, WIRE_DELETE_RECORDS, 2, &body);
+    assert_int_equal(response->topics.items->partitions.items->error_code, KAFKA_NONE);
+    return response->topics.items->partitions.items->low_watermark;
+}
+
+static void keep_history(const char *topic, const char *history_ms)
+{
+    brokers_set_topic_config(f.cluster, topic, "remote.backup.history.ms", history_ms);
+    brokers_set_topic_config(f.cluster, topic, "remote.backup.target.ms", "3600000");
+    brokers_run(f.cluster, 3000);
+}
+
+static const partition_status *restore_after_deletions(const char *history_ms)
+{
+    keep_history("t", history_ms);
+    brokers_produce(f.cluster, "t", END);
+    commit("abandoned", 1);
+    assert_int_equal(delete_records("t", 6), 6);
+    commit_and_save("g", 7);
+    brokers_produce(f.cluster, "t", 1);
+    commit("g", 12);
+    assert_int_equal(delete_records("t", 12), 12);
+    replace_cluster(ONE_BROKER);
+    return restore()->partitions.items;
+}
+
+static void deleted_records_return_if_a_group_resumes_before_them(void **state)
+{
+    (void)state;
+    const partition_status *status = restore_after_deletions("86400000");
+    assert_int_equal(status->start_offset, 6);
+    assert_int_equal(status->omission.size, 0);
+    assert_int_equal(stable_offset(&f), 7);
+    assert_int_equal(read_from("t", 7), END - 7);
+}
+
+static void without_a_history_the_skipped_records_are_reported(void **state)
+{
+    (void)state;
+    assert_contains(restore_after_deletions("0")->omission, "offsets 6 to 11 of partition 0");
+    assert_int_equal(stable_offset(&f), 12);
+}
+
+static void a_deletion_uploads_first_but_survives_an_outage(void **state)
+{
+    (void)state;
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", 2);
+    assert_int_equal(delete_records("t", -1), 2);
+    assert_int_equal(tiered_object_count(f.cluster), OBJECTS_PER_SEGMENT);
+    tiered_set_outage(f.cluster, true);
+    brokers_produce(f.cluster, "t", 2);
+    assert_int_equal(delete_records("t", -1), 4);
+}
+
+static void a_repartition_topic_keeps_what_its_backup_lacks(void **state)
+{
+    (void)state;
+    tiered_create_topic(f.cluster, "a-repartition");
+    keep_history("a-repartition", "86400000");
+    brokers_produce(f.cluster, "a-repartition", SEGMENT + 2);
+    brokers_run(f.cluster, 3000);
+    assert_int_equal(delete_records("a-repartition", -1), SEGMENT);
+    keep_history("a-repartition", "0");
+    assert_int_equal(delete_records("a-repartition", -1), SEGMENT + 2);
+}
+
+static void an_earlier_time_selects_its_offsets_and_settings(void **state)
+{
+    (void)state;
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", 2);
+    delete_records("t", 1);
+    commit_and_save("g", 1);
+    brokers_set_topic_config(f.cluster, "t", "max.message.bytes", "5000");
+    brokers_run(f.cluster, 6000);
+    request.at_ms = env_timestamp_ms(brokers_get(f.cluster, 1)->broker->tier->env);
+    brokers_set_topic_config(f.cluster, "t", "max.message.bytes", "6000");
+    commit("g", 2);
+    replace_cluster(ONE_BROKER);
+    restore();
+    assert_int_equal(stable_offset(&f), 1);
+    assert_string_equal(image_config_value(brokers_get(f.cluster, 1)->broker->image,
+                                           IMAGE_RESOURCE_TOPIC, "t", "max.message.bytes"),
+                        "5000");
 }
 
 static void last_segments_with_damaged_indexes_are_downloaded(void **state)
@@ -807,6 +953,14 @@ int main(void)
         RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),
         RESTORE_TEST(a_download_obeys_the_fetch_quota),
         RESTORE_TEST(a_delayed_report_does_not_rewind_a_group),
+        RESTORE_TEST(a_group_resumes_at_the_last_offset_from_before_the_cut),
+        RESTORE_TEST(a_group_that_began_after_the_cut_starts_at_the_first_record),
+        RESTORE_TEST(only_changes_add_checkpoints_and_at_a_limited_rate),
+        RESTORE_TEST(deleted_records_return_if_a_group_resumes_before_them),
+        RESTORE_TEST(without_a_history_the_skipped_records_are_reported),
+        RESTORE_TEST(a_deletion_uploads_first_but_survives_an_outage),
+        RESTORE_TEST(a_repartition_topic_keeps_what_its_backup_lacks),
+        RESTORE_TEST(an_earlier_time_selects_its_offsets_and_settings),
         RESTORE_TEST(last_segments_with_damaged_indexes_are_downloaded),
         RESTORE_TEST(unreadable_group_offsets_are_reported),
         RESTORE_TEST(a_take_over_downloads_once_and_passes_damage),

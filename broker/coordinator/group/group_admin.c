@@ -86,6 +86,7 @@ struct group_listing {
 /* Visits one group. Returns false at the end. */
 static bool list_next_group(struct coordinator_call *call)
 {
+    const struct list_groups_request *request = call->request;
     struct list_groups_response *response = call->response;
     struct group_listing *listing = call->state;
     const struct group *group =
@@ -102,6 +103,9 @@ static bool list_next_group(struct coordinator_call *call)
         out->protocol_type = coordinator_call_str(call, summary.protocol_type);
         out->group_state = wire_str(summary.state);
         out->group_type = wire_str(group->type->name);
+        out->owner_id = request->include_owners && call->may_describe_group == NULL
+                            ? memory_owner_id(group->offsets.charge.owned.account)
+                            : 0;
     }
     return true;
 }

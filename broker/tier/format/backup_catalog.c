@@ -10,6 +10,7 @@
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_points.h"
 #include "broker/tier/format/backup_settings.h"
+#include "broker/tier/format/backup_checkpoints.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
@@ -177,6 +178,10 @@ static enum err read_cluster(struct catalog_page *page, struct object_listing *f
         report_description(page, BACKUP_MISSING, -1,
                            backup_folder(&page->location, BACKUP_OF_TOPIC, arena));
     }
+    if (e == ERR_NONE && page->request->section != BACKUP_CHECKPOINT) {
+        return backup_rewind_cluster(page->call, &page->location, page->request->at_ms,
+                                     &page->cluster, arena, &page->text);
+    }
     return is_unreadable(e) && folders->count > 0 ? ERR_NONE : e;
 }
 
@@ -342,6 +347,10 @@ static enum err summarize_partition(struct catalog_page *page,
                                        &extent, &page->problems, &page->entry_arena, &page->text);
     wire_value_copy(entry, wire_value_view(&wire_backup_partition, 0, description), page->arena);
     backup_settings_count_expired(&page->restored, description, page->now_ms, out);
+    backup_cut cut = backup_cut_of(&page->location, description, &page->entry_arena);
+    wire_value_copy(
+        entry, (struct wire_value){.at = &cut, .type = &wire_struct_describe_backup_request_cut},
+        page->arena);
     out->segment_count = description->segments.count;
     out->borrowed_segment_count = extent.borrowed_segment_count;
     FOR_EACH_ITEM(segment, description->segments) {
@@ -399,6 +408,39 @@ static enum err fill_partition(struct catalog_page *page, int32_t index, struct 
     return is_unreadable(e) ? ERR_NONE : e;
 }
 
+static enum err open_checkpoint(struct catalog_page *page)
+{
+    enum err e = read_cluster(page, &page->folders, &page->shared_arena);
+    page->problems = (struct backup_problems){0}; /* BACKUP_TOPICS reports them. */
+    page->total_count = 1;
+    return e;
+}
+
+static enum err fill_checkpoint(struct catalog_page *page, int32_t index UNUSED,
+                                struct wire_value entry)
+{
+    const struct describe_backup_request *request = page->request;
+    struct checkpoint_search search = {.max_id = INT64_MAX,
+                                       .at_ms = request->at_ms,
+                                       .cuts = request->cuts.items,
+                                       .cut_count = request->cuts.count};
+    RETURN_IF_ERROR(backup_find_checkpoint(page->call, &page->location, &page->cluster, &search,
+                                           &page->entry_arena, &page->text));
+    *(struct describe_backup_response_checkpoint *)entry.at =
+        (struct describe_backup_response_checkpoint){
+            .checkpoint_id = search.found.checkpoint_id,
+            .time_ms = search.found.time_ms,
+            .group_count = search.found.groups.count,
+            .limiting_cut = search.limit != NULL ? (int32_t)(search.limit - search.cuts) : -1,
+            .omission = wire_str(wire_str_dup(page->arena, page->cluster.omission))};
+    if (search.problem.text[0] != '\0') {
+        page->text = search.problem;
+        report_description(page, BACKUP_DAMAGED, -1,
+                           backup_folder(&page->location, BACKUP_OF_CLUSTER, &page->entry_arena));
+    }
+    return ERR_NONE;
+}
+
 static const struct catalog_section {
     const char *field;
     enum err (*open)(struct catalog_page *page); /* Sets total_count. */
@@ -413,6 +455,7 @@ static const struct catalog_section {
     [BACKUP_QUOTAS] = {"quotas", open_array, fill_copy},
     [BACKUP_ROWS] = {"rows", open_array, fill_copy},
     [BACKUP_DYNAMIC_DEFAULTS] = {"dynamic_defaults", open_array, fill_copy},
+    [BACKUP_CHECKPOINT] = {"checkpoints", open_checkpoint, fill_checkpoint},
 };
 
 static enum err fill_page(struct catalog_page *page, const struct catalog_section *section)

@@ -378,19 +378,14 @@ enum err backup_delete_archives(const struct remote_call *call,
     return e;
 }
 
-enum err backup_write_archive(const struct remote_call *call,
-                              const struct backup_location *location,
-                              const struct backup_partition *archive, struct err_text *text)
+enum err backup_write_copy(const struct remote_call *call, const struct backup_location *location,
+                           const char *key, const void *description, struct err_text *text)
 {
-    ASSERT(archive->archives.count == 1);
-    LOCAL_ARENA(arena);
     struct backup_header header = {.cluster_id = wire_str(location->cluster_id),
                                    .topic_id = location->topic_id,
                                    .partition = location->partition,
                                    .epoch = -1};
-    return put_description(call,
-                           backup_archive_key(location, archive->archives.items->object, &arena),
-                           &wire_backup_partition, &header, archive, text);
+    return put_description(call, key, description_type(location), &header, description, text);
 }
 
 static bool is_header_of(const struct backup_header *header, const struct backup_location *location)
@@ -398,6 +393,29 @@ static bool is_header_of(const struct backup_header *header, const struct backup
     return wire_str_is(header->cluster_id, location->cluster_id) &&
            uuid_equal(&header->topic_id, &location->topic_id) &&
            header->partition == location->partition;
+}
+
+enum err backup_read_copy(const struct remote_call *call, const struct backup_location *location,
+                          const char *key, void *description, struct arena *arena,
+                          struct err_text *text)
+{
+    struct backup_header header = {0};
+    RETURN_IF_ERROR(
+        get_description(call, key, description_type(location), &header, description, arena, text));
+    return is_header_of(&header, location)
+               ? ERR_NONE
+               : ERR_FAIL(text, ERR_UNSUPPORTED, "%s was written under another key; remove it",
+                          key);
+}
+
+enum err backup_write_archive(const struct remote_call *call,
+                              const struct backup_location *location,
+                              const struct backup_partition *archive, struct err_text *text)
+{
+    ASSERT(archive->archives.count == 1);
+    LOCAL_ARENA(arena);
+    const char *key = backup_archive_key(location, archive->archives.items->object, &arena);
+    return backup_write_copy(call, location, key, archive, text);
 }
 
 enum err backup_read_archive(const struct remote_call *call, const struct backup_location *location,

@@ -115,6 +115,14 @@ enum err backup_delete_archives(const struct remote_call *call,
 /* Makes a description that could be encoded point only into `arena`. Does not block. */
 void backup_copy_description(struct backup_partition *description, struct arena *arena);
 
+/* These store and read a description under a key of its own, with one request. The read returns
+ * ERR_NOT_FOUND, ERR_CORRUPT or ERR_UNSUPPORTED if the object is unusable. */
+enum err backup_write_copy(const struct remote_call *call, const struct backup_location *location,
+                           const char *key, const void *description, struct err_text *text);
+enum err backup_read_copy(const struct remote_call *call, const struct backup_location *location,
+                          const char *key, void *description, struct arena *arena,
+                          struct err_text *text);
+
 /* The ownership marker of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it
  * is damaged, and ERR_UNSUPPORTED if it is foreign. */

@@ -393,8 +393,18 @@ static void apply_plan(struct partition_restore *r)
 static enum err read_plan(struct partition_restore *r, const struct remote_call *call)
 {
     struct restore_attempt *a = &r->attempt;
-    return restore_plan_partition(call, &r->topic, r->target.partition, &a->plan, &a->arena,
-                                  &a->text);
+    int64_t from_offset = -1;
+    if (r->topic.extends_points) {
+        LOCAL_ARENA(arena);
+        struct backup_cluster newest;
+        struct restored_groups groups;
+        RETURN_IF_ERROR(restore_read_cluster(call, &r->topic, &newest, &arena, &a->text));
+        a->text.text[0] = '\0'; /* The restore of the offsets reports an accepted problem. */
+        RETURN_IF_ERROR(restore_plan_groups(call, &r->topic, &newest, &groups, &arena, &a->text));
+        from_offset = groups.from_offsets[r->target.partition];
+    }
+    return restore_plan_partition(call, &r->topic, r->target.partition, from_offset, &a->plan,
+                                  &a->arena, &a->text);
 }
 
 enum err restore_read_remote_state(struct partition_restore *r, const struct remote_call *call)

@@ -8,6 +8,7 @@
 #include "common/wire/restore.h"
 
 enum { OFFSETS_PER_REQUEST = 100, OFFSET_REQUESTS_MAX = 64, OFFSET_RETRY_MS = 10000 };
+enum { OMISSION_MAX_BYTES = 600 }; /* The report must fit a stored row. */
 
 struct offsets_entry {
     struct rpc_entry entry;
@@ -42,8 +43,8 @@ static void on_offsets_stored(struct rpc_entry *entry, const struct client_resul
     restore_end_operation(r, failure);
 }
 
-/* Sends some of the group's offsets, and removes them from it. */
-static void send_group(struct partition_restore *r, struct backup_cluster_group *group)
+/* Sends the next offsets, which are of one group. */
+static void send_group(struct partition_restore *r)
 {
     static const struct rpc_entry_type type = {.api_key = WIRE_RESTORE_OFFSETS,
                                                .channel = RPC_CHANNEL_TIER_WRITES,
@@ -51,19 +52,24 @@ static void send_group(struct partition_restore *r, struct backup_cluster_group 
                                                .build_request = build_offsets,
                                                .should_retry = should_resend_offsets,
                                                .done = on_offsets_stored};
+    struct restore_attempt *a = &r->attempt;
+    const struct resumed_offset *next = &a->groups.items[a->next_index];
+    int32_t count = BISECT(i, MIN(a->groups.count - a->next_index, OFFSETS_PER_REQUEST),
+                           wire_str_equal(next[i].group_id, next->group_id));
     struct offsets_entry *e = rpc_enqueue(r->tier->config.batcher, &type, &r->offset_entries);
     struct arena *arena = &e->entry.arena;
     e->entry.coordinator = &internal_topics[COORDINATOR_GROUP];
-    e->entry.key = e->request.group_id = wire_str(wire_str_dup(arena, group->group_id));
+    e->entry.key = e->request.group_id = wire_str(wire_str_dup(arena, next->group_id));
     e->entry.retry_ms = OFFSET_RETRY_MS;
     e->entry.ctx = r;
     e->request.topic_id = r->target.topic_id;
-    ITEMS_NEW(arena, e->request.offsets, MIN(group->offsets.count, OFFSETS_PER_REQUEST));
+    ITEMS_NEW(arena, e->request.offsets, count);
     FOR_EACH_MUTABLE(out, e->request.offsets.items, e->request.offsets.count) {
-        const struct backup_cluster_offset *in = &group->offsets.items[--group->offsets.count];
+        const struct resumed_offset *in = &a->groups.items[a->next_index++];
         ASSERT(in->partition >= 0 && in->partition < r->topic.partition_count);
+        const restored_partition *log = &a->partitions[in->partition];
         out->partition = in->partition;
-        out->offset = MIN(in->offset, r->attempt.end_offsets[in->partition]);
+        out->offset = MIN(MAX(in->offset, log->start_offset), log->end_offset);
         out->metadata = wire_str(wire_str_dup(arena, in->metadata));
         r->topic.offset_count++;
         r->topic.clamped_offset_count += out->offset < in->offset;
@@ -71,22 +77,48 @@ static void send_group(struct partition_restore *r, struct backup_cluster_group 
     r->pending_count++;
 }
 
+static void add_omission(struct partition_restore *r, struct wire_str text)
+{
+    const char *old = wire_str_dup(&r->attempt.arena, r->status.omission);
+    if (text.size > 0) {
+        r->status.omission =
+            wire_str(arena_printf(&r->arena, "%s%s%.*s", old, old[0] != 0 ? "; " : "",
+                                  MIN(text.size, OMISSION_MAX_BYTES), text.data));
+    }
+}
+
+static void report_omissions(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    add_omission(r, wire_str(a->text.text));
+    add_omission(r, a->groups.omission);
+    int32_t count = 0;
+    int32_t last = 0;
+    for (int32_t i = 0; i < r->topic.partition_count; i++) {
+        int64_t from = a->groups.from_offsets[i];
+        if (from >= 0 && from < a->partitions[i].start_offset) {
+            count++;
+            last = i;
+        }
+    }
+    if (count > 0) {
+        add_omission(
+            r, wire_str(arena_printf(&a->arena,
+                                     "groups skip records in %d partition(s), such as offsets %lld "
+                                     "to %lld of partition %d, which the backup does not have",
+                                     count, (long long)a->groups.from_offsets[last],
+                                     (long long)a->partitions[last].start_offset - 1, last)));
+    }
+}
+
 static void send_groups(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
-    while (a->next_index < a->cluster.groups.count && r->pending_count < OFFSET_REQUESTS_MAX) {
-        if (a->cluster.groups.items[a->next_index].offsets.count > 0) {
-            send_group(r, &a->cluster.groups.items[a->next_index]);
-        } else {
-            a->next_index++;
-        }
+    while (a->next_index < a->groups.count && r->pending_count < OFFSET_REQUESTS_MAX) {
+        send_group(r);
     }
     if (r->pending_count == 0) {
-        if (a->text.text[0] != '\0') { /* One report carries this omission and the state. */
-            const char *old = wire_str_dup(&a->arena, r->status.omission);
-            r->status.omission = wire_str(
-                arena_printf(&r->arena, "%s%s%s", old, old[0] != 0 ? "; " : "", a->text.text));
-        }
+        report_omissions(r); /* One report carries them and the state. */
         r->topic.state = RESTORE_DONE;
         r->report_after_ms = 0;
         restore_finish_attempt(r);
@@ -96,18 +128,9 @@ static void send_groups(struct partition_restore *r)
 static enum err read_groups(struct partition_restore *r, const struct remote_call *call)
 {
     struct restore_attempt *a = &r->attempt;
-    enum err e = restore_read_cluster(call, &r->topic, &a->cluster, &a->arena, &a->text);
-    FOR_EACH_MUTABLE(group, a->cluster.groups.items, a->cluster.groups.count) {
-        int32_t count = 0;
-        FOR_EACH_ITEM(offset, group->offsets) {
-            if (uuid_equal(&offset->topic_id, &r->topic.source_topic_id) &&
-                offset->partition >= 0 && offset->partition < r->topic.partition_count) {
-                group->offsets.items[count++] = *offset;
-            }
-        }
-        group->offsets.count = count;
-    }
-    return e;
+    struct backup_cluster newest;
+    RETURN_IF_ERROR(restore_read_cluster(call, &r->topic, &newest, &a->arena, &a->text));
+    return restore_plan_groups(call, &r->topic, &newest, &a->groups, &a->arena, &a->text);
 }
 
 void restore_commit_offsets(struct partition_restore *restore)
@@ -118,7 +141,7 @@ void restore_commit_offsets(struct partition_restore *restore)
     if (!restore_take_slot(restore, RESTORE_SLOT_ATTEMPT)) {
         return;
     }
-    a->end_offsets = arena_array(&a->arena, (size_t)topic->partition_count, sizeof(int64_t));
+    a->partitions = arena_array(&a->arena, (size_t)topic->partition_count, sizeof *a->partitions);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         restored_partition row =
             restores_get_partition(restore->tier->config.image, &topic->topic_id, i, &a->arena);
@@ -126,7 +149,7 @@ void restore_commit_offsets(struct partition_restore *restore)
             a->error = ERR_FAIL(&a->text, ERR_STALE, "partition %d is being restored again", i);
             return;
         }
-        a->end_offsets[i] = row.end_offset;
+        a->partitions[i] = row;
     }
     topic->offset_count = topic->clamped_offset_count = topic->kept_offset_count = 0;
     restore_run_job(restore, read_groups, send_groups);

@@ -6,6 +6,7 @@
  * Failure modes: any error ends the request, and only the last step changes anything. */
 #include "broker/tier/format/backup_catalog.h"
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_checkpoints.h"
 #include "broker/tier/format/backup_points.h"
 #include "broker/tier/format/backup_settings.h"
 #include "broker/tier/restore/restore_internal.h"
@@ -31,6 +32,7 @@ struct restore_request {
     struct restore_topic_request body;
     struct backup_settings settings;
     restored_topic topic;
+    struct restored_groups groups; /* Zeroed if none are restored. */
     struct update_restore_request update;
     struct controller_request call;
     bool is_checked;
@@ -47,6 +49,7 @@ struct request_job {
     int32_t first_partition;
     int32_t max_leader_epoch;
     int64_t next_producer_id;
+    bool extends_points;
     enum err error;
     struct err_text text;
 };
@@ -76,17 +79,33 @@ void restore_cut_description(struct backup_partition *kept, int64_t start, int64
     kept->segments.count = count;
 }
 
+static enum err read_point(const struct remote_call *call, struct backup_selection selection,
+                           struct restore_plan *plan, struct backup_problems *problems,
+                           struct arena *arena, struct err_text *text)
+{
+    struct backup_partition history;
+    RETURN_IF_ERROR(backup_read_history(call, &plan->source, &history, problems, arena, text));
+    RETURN_IF_ERROR(backup_select_point(call, &plan->source, &history,
+                                        (struct backup_selection){selection.at_ms, -1},
+                                        &plan->description, problems, arena, text));
+    plan->is_extended =
+        selection.from_offset >= 0 && selection.from_offset < plan->description.log_start_offset;
+    return plan->is_extended ? backup_select_point(call, &plan->source, &history, selection,
+                                                   &plan->description, problems, arena, text)
+                             : ERR_NONE;
+}
+
 enum err restore_plan_partition(const struct remote_call *call, const restored_topic *topic,
-                                int32_t partition, struct restore_plan *plan, struct arena *arena,
-                                struct err_text *text)
+                                int32_t partition, int64_t from_offset, struct restore_plan *plan,
+                                struct arena *arena, struct err_text *text)
 {
     struct backup_partition *found = &plan->description;
     struct backup_problems problems = {0};
     struct backup_extent extent = {0};
     const char *problem = NULL;
     plan->source = locate_source(topic, topic->source_topic_id, partition, arena);
-    enum err e = backup_read_point(call, &plan->source, (struct backup_selection){topic->at_ms, -1},
-                                   found, &problems, arena, text);
+    enum err e = read_point(call, (struct backup_selection){topic->at_ms, from_offset}, plan,
+                            &problems, arena, text);
     if (e == ERR_NONE) {
         /* Listings take most of a restore's time. Such a topic was created only after they passed.
          */
@@ -163,6 +182,46 @@ static void plan_settings(struct restore_request *r, const struct backup_cluster
     r->topic.is_taking_over = !r->body.borrow && plan.transfer != BACKUP_TRANSFER_BORROW;
 }
 
+static enum err choose_checkpoint(struct restore_request *r, const struct remote_call *call,
+                                  const struct backup_cluster *newest, struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    backup_cut *cuts = arena_array(&arena, (size_t)r->topic.partition_count, sizeof *cuts);
+    struct checkpoint_search search = {INT64_MAX, r->topic.at_ms, cuts,
+                                       .cut_count = r->topic.partition_count};
+    for (int32_t i = 0; i < search.cut_count; i++) {
+        LOCAL_ARENA(scratch);
+        struct restore_plan plan = {0};
+        enum err e = restore_plan_partition(call, &r->topic, i, -1, &plan, &scratch, text);
+        if (e != ERR_CORRUPT) { /* The later check reports that, unless the request is repeated. */
+            RETURN_IF_ERROR(e);
+        }
+        cuts[i] = backup_cut_of(&plan.source, &plan.description, &arena);
+    }
+    struct backup_location source = locate_source(&r->topic, uuid_zero(), 0, &arena);
+    RETURN_IF_ERROR(backup_find_checkpoint(call, &source, newest, &search, &arena, text));
+    r->topic.checkpoint_id = search.found.checkpoint_id;
+    return ERR_NONE;
+}
+
+static enum err plan_offsets(struct restore_request *r, const struct remote_call *call,
+                             const struct backup_cluster *newest, struct err_text *text)
+{
+    if (r->topic.skip_groups || r->topic.state != RESTORE_RECORDS) {
+        return ERR_NONE;
+    }
+    r->topic.checkpoint_id = r->body.checkpoint_id;
+    bool is_old_release = newest->time_ms > 0 && newest->checkpoint_id == 0;
+    if (r->topic.checkpoint_id == 0 && (!is_old_release || r->topic.at_ms > 0)) {
+        RETURN_IF_ERROR(choose_checkpoint(r, call, newest, text));
+    }
+    RETURN_IF_ERROR(restore_plan_groups(call, &r->topic, newest, &r->groups, &r->arena, text));
+    if (r->groups.count == 0 && newest->time_ms > 0) {
+        r->topic.checkpoint_id = 0; /* Nodes of release 0.10.0 can then take part. */
+    }
+    return ERR_NONE;
+}
+
 /* This job has the request to itself. */
 static void read_source_topic(void *task, struct env_fs *fs)
 {
@@ -181,8 +240,13 @@ static void read_source_topic(void *task, struct env_fs *fs)
     if (job->error != ERR_NONE && job->error != ERR_CORRUPT) {
         return;
     }
-    enum err e = backup_read_topic(&call, &source, &cluster, r->topic.at_ms, &found,
-                                   &(struct backup_problems){0}, &r->arena, &text);
+    struct backup_cluster newest = cluster;
+    struct backup_location folder = locate_source(&r->topic, uuid_zero(), 0, &r->arena);
+    enum err e = backup_rewind_cluster(&call, &folder, r->topic.at_ms, &cluster, &r->arena, &text);
+    if (e == ERR_NONE) {
+        e = backup_read_topic(&call, &source, &cluster, r->topic.at_ms, &found,
+                              &(struct backup_problems){0}, &r->arena, &text);
+    }
     if (e != ERR_NONE) {
         job->error = ERR_FAIL(&job->text, e, "cannot read the topic's description: %s", text.text);
         return;
@@ -204,6 +268,9 @@ static void read_source_topic(void *task, struct env_fs *fs)
             job->max_leader_epoch = topic->max_leader_epoch;
         }
     }
+    if (job->error == ERR_NONE) {
+        job->error = plan_offsets(r, &call, &newest, &job->text);
+    }
 }
 
 static void check_source_partitions(void *task, struct env_fs *fs)
@@ -216,7 +283,10 @@ static void check_source_partitions(void *task, struct env_fs *fs)
          i += RESTORE_CHECK_JOBS) {
         LOCAL_ARENA(arena);
         struct restore_plan plan = {0};
-        job->error = restore_plan_partition(&call, &r->topic, i, &plan, &arena, &job->text);
+        int64_t from_offset = r->groups.count > 0 ? r->groups.from_offsets[i] : -1;
+        job->error =
+            restore_plan_partition(&call, &r->topic, i, from_offset, &plan, &arena, &job->text);
+        job->extends_points |= plan.is_extended;
         job->max_leader_epoch = MAX(job->max_leader_epoch, plan.description.leader_epoch);
         job->next_producer_id = MAX(job->next_producer_id, plan.next_producer_id);
     }
@@ -288,6 +358,7 @@ static void on_source_read(void *task)
     struct restore_request *r = job->request;
     int32_t epoch = MIN(job->max_leader_epoch, INT32_MAX / 2) + RESTORE_EPOCH_MARGIN;
     r->topic.first_leader_epoch = MAX(r->topic.first_leader_epoch, epoch);
+    r->topic.extends_points |= job->extends_points;
     r->update.next_producer_id = MAX(r->update.next_producer_id, job->next_producer_id);
     if (!r->has_ended && job->error != ERR_NONE) {
         struct restore_topic_response response = {.error_message = wire_str(job->text.text)};

@@ -12,7 +12,22 @@ struct restore_plan {
     struct backup_location source;
     struct backup_partition description; /* Cut to the offsets and segments to restore. */
     const char *omission;                /* "" if nothing was cut. */
+    bool is_extended; /* It starts before its recovery point, for the sake of a group. */
     int64_t next_producer_id;
+};
+
+/* Where the groups resume in a topic, by group and partition. */
+struct restored_groups {
+    struct resumed_offset {
+        struct wire_str group_id;
+        int32_t partition;
+        bool is_outdated; /* As in the cluster's description. */
+        int64_t offset;   /* It can lie outside the restored records. */
+        struct wire_str metadata;
+    } * items;
+    int32_t count;
+    int64_t *from_offsets;    /* For each partition, the first record that a group needs, or -1. */
+    struct wire_str omission; /* Why the backup lacks groups, or empty. */
 };
 
 /* One try at loading the log or at restoring the offsets. A failure discards it. While a job runs,
@@ -21,7 +36,7 @@ struct restore_attempt {
     struct arena arena;
     int32_t *slot_count; /* The tier's counter that includes this attempt, or NULL. */
     struct restore_plan plan;
-    int32_t next_index;     /* Of the next segment, or group. */
+    int32_t next_index;     /* Of the next segment, or committed offset. */
     int32_t borrowed_count; /* The leading segments that are not downloaded. */
     struct remote_log *remote;
     struct borrowed_write *writes; /* NULL, or TIER_BATCH_SEGMENTS of them. */
@@ -30,9 +45,9 @@ struct restore_attempt {
     struct object_scan scan;
     struct slice batches; /* The intact ones of the last downloaded block. */
     bool found_damage;    /* In that block. `text` explains it, and on_gap accepts it. */
-    struct backup_cluster cluster;
-    int64_t *end_offsets; /* Of each partition, for the committed offsets. */
-    enum err error;       /* Of the last job. */
+    struct restored_groups groups;
+    restored_partition *partitions; /* All of the topic, for the committed offsets. */
+    enum err error;                 /* Of the last job. */
     struct err_text text;
 };
 
@@ -78,10 +93,15 @@ struct partition_restore {
     int64_t next_producer_id;
 };
 
+/* groups.c. This blocks. `newest` is the source's description, from which `out` borrows. */
+enum err restore_plan_groups(const struct remote_call *call, const restored_topic *topic,
+                             const struct backup_cluster *newest, struct restored_groups *out,
+                             struct arena *arena, struct err_text *text);
+
 /* request.c. These block. They return ERR_CORRUPT for a problem that `topic` does not accept. */
 enum err restore_plan_partition(const struct remote_call *call, const restored_topic *topic,
-                                int32_t partition, struct restore_plan *plan, struct arena *arena,
-                                struct err_text *text);
+                                int32_t partition, int64_t from_offset, struct restore_plan *plan,
+                                struct arena *arena, struct err_text *text);
 /* An accepted problem also sets `text`, and can leave *cluster empty. */
 enum err restore_read_cluster(const struct remote_call *call, const restored_topic *topic,
                               struct backup_cluster *cluster, struct arena *arena,

@@ -110,6 +110,8 @@ data backup_cluster versions 0 flexible 0- key 20002
       partition int32 0-
       offset int64 0-
       metadata string 0-
+    owner_id int64 0- tag 10010 0-  # See broker/tier/saved_groups.h.
+    is_outdated bool 0- tag 10011 0-  # The offsets are older than the ranges' start offsets.
   acls []acl 0-
     resource_type int8 0-
     resource_name string 0-
@@ -140,6 +142,16 @@ data backup_cluster versions 0 flexible 0- key 20002
     topic_id uuid 0-
     partition_count int32 0-
     deleted_ms int64 0-
+  # See broker/tier/format/backup_checkpoints.h. The id rises when the content changes. It is 0 in 0.10.0.
+  checkpoint_id int64 0- tag 10050 0-
+  changed_ms int64 0- tag 10051 0-  # The time of the first description with this id.
+  ranges []range 0- tag 10052 0-  # Of the backed-up partitions, by topic id and partition.
+    topic_id uuid 0-
+    partition int32 0-
+    start_offset int64 0-  # The log's, before the groups' offsets were read.
+    end_offset int64 0-  # The log's, after they were read, or -1 if the leader did not answer.
+    leader_epoch int32 0-  # Of that leader.
+  omission string 0- tag 10053 0-  # Why groups are missing, or empty.
 
 data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-

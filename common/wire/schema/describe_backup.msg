@@ -18,6 +18,15 @@ request describe_backup_request versions 0 flexible 0- key 20005
   at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
   lists_points bool 0- tag 10011 0-  # BACKUP_PARTITIONS: also read the archives, and fill `points`.
   skips_objects bool 0- tag 10012 0-  # BACKUP_PARTITIONS: do not look for the segments' objects.
+  cuts []cut 0- tag 10050 0-  # BACKUP_CHECKPOINT: the partitions to restore, as BACKUP_PARTITIONS gave them.
+    topic_id uuid 0-
+    partition int32 0-
+    time_ms int64 0-
+    stable_offset int64 0-
+    leader_epoch int32 0-
+    epochs []epoch 0-
+      leader_epoch int32 0-
+      offset int64 0-
 response describe_backup_response versions 0 flexible 0- key 20005
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -84,6 +93,10 @@ response describe_backup_response versions 0 flexible 0- key 20005
       size_bytes int64 0-
       precedes_loss bool 0-
       purged_after_ms int64 0-  # A purge with a later time gives it up. The points of an archive go together.
+    stable_offset int64 0- tag 10050 0-  # The end, or the start of a transaction without an outcome.
+    epochs []epoch 0- tag 10052 0-  # Where the last leader epochs begin.
+      leader_epoch int32 0-
+      offset int64 0-
   groups []group 0-
     group_id string 0-
     offsets []offset 0-
@@ -121,3 +134,10 @@ response describe_backup_response versions 0 flexible 0- key 20005
     default_value string 0- null 0-  # In the cluster that answers.
   transfer int8 0- tag 10004 0-  # BACKUP_PARTITIONS: enum backup_transfer
   knows_points bool 0- tag 10010 0-  # False in release 0.10.0, which ignores the request's tagged fields.
+  # One entry: the newest group offsets with which no application skips a record of the cuts.
+  checkpoints []checkpoint 0- tag 10050 0-
+    checkpoint_id int64 0-  # For RestoreTopic. BACKUP_NO_CHECKPOINT, or 0 for the offsets of 0.10.0.
+    time_ms int64 0-  # When they were saved, or -1.
+    group_count int32 0-
+    limiting_cut int32 0-  # The index of the cut that rules out newer offsets, or -1.
+    omission string 0-  # Why groups are missing, or empty.

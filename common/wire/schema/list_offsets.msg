@@ -8,6 +8,7 @@ request list_offsets_request versions 1-11 flexible 6- key 2
       current_leader_epoch int32 4- default -1 ignorable
       timestamp int64 0-
   timeout_ms int32 10- ignorable
+  include_exposure bool 6- tag 10000 6- ignorable
 response list_offsets_response versions 1-11 flexible 6- key 2
   throttle_time_ms int32 2- ignorable
   topics []topic 0-
@@ -18,3 +19,4 @@ response list_offsets_response versions 1-11 flexible 6- key 2
       timestamp int64 1- default -1
       offset int64 1- default -1
       leader_epoch int32 4- default -1
+      exposure_ms int64 6- tag 10000 6- default -1 ignorable  # of the backup, with the latest offset

@@ -26,6 +26,9 @@ request restore_topic_request versions 0 flexible 0- key 20006
   borrow bool 0- tag 10000 0-  # Starts no take-over. Release 0.10.0 never starts one.
   with_defaults bool 0- tag 10001 0-  # The sender has set the source's dynamic defaults that this cluster lacked.
   at_ms int64 0- tag 10010 0-  # Selects the newest recovery points at or before this Unix time. 0 selects the newest of all.
+  # The group offsets to restore, from DescribeBackup's BACKUP_CHECKPOINT for all topics of the applications.
+  # With 0, the broker chooses them for this topic alone.
+  checkpoint_id int64 0- tag 10050 0-
 response restore_topic_response versions 0 flexible 0- key 20006
   throttle_time_ms int32 0-
   error_code int16 0-

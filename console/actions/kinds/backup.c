@@ -15,6 +15,7 @@
 #include "common/wire/messages/take_over_topic.h"
 #include "common/wire/reflection.h"
 #include "console/actions/engine/undo.h"
+#include "console/actions/kinds/backup_groups.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/restore_cluster.h"
 #include "console/actions/kinds/restore_effects.h"
@@ -213,10 +214,6 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     text_add(plan->title, "Restore %d topic%s", topics, text_plural(topics));
     PLAN_DETAIL(plan, "source", "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
                 catalog_format_cluster(c->source, TEXT_BUFFER));
-    PLAN_DETAIL(plan, "groups", "%s",
-                c->options.skips_groups || c->source->group_count == 0
-                    ? "no offsets are restored"
-                    : "resume at their offsets of that time, or at the restored end");
     char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
     FOR_EACH_ITEM(config, s->configs) {
         text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
@@ -228,6 +225,7 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     if (!begin_plan(plan, spec, m, rows)) {
         return true;
     }
+    backup_groups_preview(plan, c);
     struct restore_effects effects = {c, m, .blocked = restore_cluster_plan(plan, spec, c, m)};
     FOR_EACH_ITEM(t, c->topics) {
         if (t->is_selected && plan_topic(plan, c, m, t)) {
@@ -272,6 +270,7 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
                                          .replication_factor = -1,
                                          .on_gap = (int8_t)c->options.on_gap,
                                          .skip_groups = c->options.skips_groups,
+                                         .checkpoint_id = c->checkpoint.checkpoint_id,
                                          .borrow = c->options.borrows,
                                          .with_defaults = c->options.with_defaults,
                                          .validate_only = r->validate_only};
@@ -409,7 +408,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
             text_add(now, "topic %s is not restored yet", TEXT_SAFE(row->detail));
             return true;
         }
-        if (r != NULL && r->has_omission && now[0] == '\0') {
+        if (r != NULL && r->has_omission && a->spec.recovery.on_gap != RESTORE_GAP_FAIL &&
+            now[0] == '\0') {
             text_add(now, "--on-gap has left out records; ");
         }
         needs_take_over |= r != NULL && r->borrowed_segments > 0 && !r->is_taking_over;

@@ -152,12 +152,6 @@ static struct model_restore read_restore(struct arena *arena,
         t->state == RESTORE_DONE,
         t->is_taking_over,
         .error = t->error_message.size > 0 ? wire_str_dup(arena, t->error_message) : NULL};
-    if (t->clamped_offset_count > 0 || t->kept_offset_count > 0) {
-        add_restore_note(
-            arena, &r,
-            TEXT_FORMAT("group offsets: %d lowered to the restored end, %d already set",
-                        (int)t->clamped_offset_count, (int)t->kept_offset_count));
-    }
     FOR_EACH_ITEM(p, t->partitions) {
         r.partitions_done += p->is_done;
         add_quantity(&r.total_bytes, p->total_bytes);
@@ -176,6 +170,12 @@ static struct model_restore read_restore(struct arena *arena,
         }
     }
     /* These notes come last, so that they cannot displace an omission. */
+    if (t->clamped_offset_count > 0 || t->kept_offset_count > 0) {
+        add_restore_note(
+            arena, &r,
+            TEXT_FORMAT("group offsets: %d lowered to the restored end, %d already set",
+                        (int)t->clamped_offset_count, (int)t->kept_offset_count));
+    }
     FOR_EACH_ITEM(p, t->partitions) {
         FOR_EACH_ITEM(txn, p->aborted) {
             add_restore_note(
