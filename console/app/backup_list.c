@@ -4,6 +4,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/app/csv_output.h"
 #include "console/cluster/session.h"
+#include "console/model/backup.h"
 #include "console/model/gaps.h"
 #include "console/model/json_strings.h"
 #include "console/term/column.h"
@@ -85,19 +86,71 @@ static int print_listing(struct backup_listing *l, const struct options *o, int 
     return fflush(stdout) == 0 ? status : 3;
 }
 
+static void add_topic_row(struct backup_listing *l, const struct catalog_topic *t)
+{
+    struct describe_backup_response_partition *sum = arena_alloc(&l->arena, sizeof *sum);
+    FOR_EACH_ITEM(p, t->partitions) {
+        sum->point_count = MAX(sum->point_count, p->is.point_count);
+        sum->oldest_point_ms = MAX(sum->oldest_point_ms, p->is.oldest_point_ms);
+        sum->stored_bytes = model_sum(sum->stored_bytes, p->is.stored_bytes);
+    }
+    if (sum->point_count == 0) {
+        sum->point_count = t->is.is_backed_up ? MODEL_UNKNOWN : MODEL_NONE;
+    }
+    table_add(&l->view.table, (struct row){{t->name, 0}, &t->is, sum});
+}
+
+static void add_partition_rows(struct backup_listing *l, const char *topic,
+                               const struct describe_backup_response_partition *p)
+{
+    struct backup_point_owner *owner = arena_alloc(&l->arena, sizeof *owner);
+    *owner = (struct backup_point_owner){topic, p->partition};
+    if (!l->catalog.options.lists_points) {
+        table_add(&l->view.table, (struct row){{topic, p->partition}, p, topic});
+        return;
+    }
+    FOR_EACH_ITEM(point, p->points) {
+        table_add(&l->view.table, (struct row){{topic, p->partition}, point, owner});
+    }
+}
+
+/* Prints the topic's problems, and returns true if it has any. */
+static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
+{
+    bool has_problem = false;
+    if (l->catalog.pattern_count == 0) {
+        add_topic_row(l, t);
+    } else if (t->is_selected && !t->is.is_backed_up) {
+        fprintf(stderr, "barnabas: the records of %s are not backed up\n", TEXT_SAFE(t->name));
+    }
+    FOR_EACH_ITEM(p, t->partitions) {
+        if (l->catalog.pattern_count > 0) {
+            add_partition_rows(l, t->name, &p->is);
+        }
+        FOR_EACH_ITEM(problem, p->problems) {
+            fprintf(stderr, "barnabas: %s-%d: %s\n", TEXT_SAFE(t->name), (int)p->is.partition,
+                    TEXT_SAFE(wire_str_dup(&l->arena, problem->message)));
+            has_problem = true;
+        }
+    }
+    return has_problem;
+}
+
 int backup_list_run(const struct options *o)
 {
     struct backup_listing l = {.api_key = WIRE_DESCRIBE_BACKUP};
     struct catalog *c = &l.catalog;
     *c = (struct catalog){&l.arena, o->recovery, .patterns = o->words, o->word_count};
-    if (c->options.verifies && c->pattern_count == 0) {
+    if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
         static const char *const everything = "*";
         c->patterns = &everything;
         c->pattern_count = 1;
     }
     (void)catalog_advance(c, NULL);
     if (!read_listing(&l, o, &c->request,
-                      c->pattern_count > 0 ? &catalog_partition_fields : &catalog_topic_fields)) {
+                      c->options.lists_points ? &catalog_point_fields
+                      : c->pattern_count > 0  ? &catalog_partition_fields
+                                              : &catalog_topic_fields)) {
         return 3;
     }
     bool has_problem = c->problems.count > 0;
@@ -112,19 +165,13 @@ int backup_list_run(const struct options *o)
         fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(*problem));
     }
     FOR_EACH_ITEM(t, c->topics) {
-        if (c->pattern_count == 0) {
-            table_add(&l.view.table, (struct row){{t->name, 0}, &t->is, NULL});
-        } else if (t->is_selected && !t->is.is_backed_up) {
-            fprintf(stderr, "barnabas: the records of %s are not backed up\n", TEXT_SAFE(t->name));
-        }
-        FOR_EACH_ITEM(p, t->partitions) {
-            table_add(&l.view.table, (struct row){{t->name, p->is.partition}, &p->is, t->name});
-            FOR_EACH_ITEM(problem, p->problems) {
-                fprintf(stderr, "barnabas: %s-%d: %s\n", TEXT_SAFE(t->name), (int)p->is.partition,
-                        TEXT_SAFE(wire_str_dup(&l.arena, problem->message)));
-                has_problem = true;
-            }
-        }
+        has_problem |= list_topic(&l, t);
+    }
+    if (c->pattern_count == 0 && c->topics.count > 0 && !c->topics.items->is_selected) {
+        fprintf(stderr,
+                "barnabas: the backup has over %d partitions; name topics to see their recovery "
+                "points\n",
+                CATALOG_SUMMED_PARTITIONS_MAX);
     }
     return print_listing(&l, o, has_problem);
 }
@@ -132,8 +179,9 @@ int backup_list_run(const struct options *o)
 int backup_list_deleted_topics(const struct options *o)
 {
     struct backup_listing l = {.api_key = WIRE_LIST_DELETED_TOPICS};
-    if (!read_listing(&l, o, &(struct list_deleted_topics_request){WIRE_STR_NULL},
-                      &held_topic_fields)) {
+    if (!read_listing(
+            &l, o, &(struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true},
+            &held_topic_fields)) {
         return 3;
     }
     const struct list_deleted_topics_response *held = l.response;

@@ -170,13 +170,16 @@ static const struct command commands[] = {
      .example = "orders 6 3 retention.ms=7d"},
     {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
      .confirm = "TOPIC", .example = "orders --confirm orders"},
-    {"topic list-deleted", "", "list the deleted topics whose data is held, with their expiry",
+    {"topic list-deleted", "",
+     "list the deleted topics that are held or backed up, with their expiry",
      .run = backup_list_deleted_topics, .formats = "csv"},
     {"topic undelete", "NAME",
      "bring back a held topic with its settings and group offsets; NAME may be its id",
      .action = &action_topic_undelete, .options = "replace allow-loss",
      .confirm = "NAME with --replace", .example = "orders"},
-    {"topic purge", "NAME", "erase all held topics of this name now; NAME may be the id of one",
+    {"topic purge", "NAME",
+     "erase all deleted topics of this name and their recovery points now; NAME may be the id of "
+     "one",
      .action = &action_topic_purge, .confirm = "NAME", .example = "orders --confirm orders"},
     {"topic truncate", "TOPIC[-PARTITION] [TO]",
      "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
@@ -266,20 +269,26 @@ static const struct command commands[] = {
     {"backup status", "", "show what a disaster would lose of each topic, and the restores",
      .view = &view_backups},
     {"backup list", "[NAME]...",
-     "list the topics of a backup, or the partitions of some; exits with 1 if it has a problem",
-     .run = backup_list_run, .options = "source source-cluster verify", .formats = "csv",
+     "list the topics of a backup with their recovery points, or the partitions of some; exits "
+     "with 1 if it has a problem",
+     .run = backup_list_run, .options = "source source-cluster verify at points", .formats = "csv",
      .example = "'*' --source cluster-1/"},
     {"backup restore", "NAME... [KEY=VALUE]...",
      "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
      "replaces a setting",
      .action = &action_backup_restore,
-     .options = "source source-cluster verify as on-gap acls quotas defaults policies allow-expiry "
-                "borrow no-groups no-wait",
+     .options =
+         "source source-cluster verify at as on-gap acls quotas defaults policies allow-expiry "
+         "borrow no-groups no-wait",
      .confirm = "cluster with --defaults or a lock-out",
      .example = "orders --source cluster-1/ --dry-run"},
     {"backup take-over", "TOPIC",
      "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",
      .action = &action_backup_take_over, .options = "no-wait", .example = "orders"},
+    {"backup purge", "TOPIC",
+     "erase a topic's earlier recovery points, and with them its deleted records",
+     .action = &action_backup_purge, .options = "before", .confirm = "TOPIC",
+     .example = "orders --before 2d --dry-run"},
     {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
      .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
 

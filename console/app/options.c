@@ -4,6 +4,8 @@
 
 #include "common/base/ini.h"
 #include "console/app/command_table.h"
+#include "console/model/clock.h"
+#include "console/model/time_format.h"
 #include "console/model/units.h"
 
 enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
@@ -167,6 +169,24 @@ static const char *parse_on_gap(struct options *o, const char *value)
     return is_after || strcmp(value, "keep-before") == 0 ? NULL : "keep-before or keep-after";
 }
 
+static const char *parse_point_time(const char *value, int64_t *time_ms)
+{
+    *time_ms = 0;
+    return strcmp(value, "latest") == 0 || (time_parse(value, clock_ms(), time_ms) && *time_ms > 0)
+               ? NULL
+               : "latest or a time: " TIME_FORMAT_USAGE;
+}
+
+static const char *parse_at(struct options *o, const char *value)
+{
+    return parse_point_time(value, &o->recovery.at_ms);
+}
+
+static const char *parse_before(struct options *o, const char *value)
+{
+    return parse_point_time(value, &o->recovery.before_ms);
+}
+
 #define OFFSET(member) .field_offset = offsetof(struct options, member)
 
 static const struct option_row rows[] = {
@@ -226,6 +246,11 @@ static const struct option_row rows[] = {
     {"source-cluster", 0, "ID", "the cluster that wrote the backup, if the prefix has several",
      OFFSET(recovery.cluster_id)},
     {"verify", 0, NULL, "also check each segment's manifest and sizes", OFFSET(recovery.verifies)},
+    {"at", 0, "TIME", "use the newest recovery point at or before this time: " TIME_FORMAT_USAGE,
+     .parse = parse_at},
+    {"points", 0, NULL, "list each recovery point", OFFSET(recovery.lists_points)},
+    {"before", 0, "TIME", "erase only the recovery points before this time: " TIME_FORMAT_USAGE,
+     .parse = parse_before},
     {"as", 0, "NAME", "restore one topic under this name", OFFSET(recovery.new_name)},
     {"on-gap", 0, "keep-before|keep-after",
      "if a partition's backup has gaps, restore the records before the first or after the last",

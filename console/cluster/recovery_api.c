@@ -182,6 +182,7 @@ static void choose_source(struct catalog *c)
     FOR_EACH_ITEM(one, c->clusters) {
         text_add(choices, "; %s", catalog_format_cluster(one, TEXT_BUFFER));
         if (c->options.cluster_id != NULL ? wire_str_is(one->cluster_id, c->options.cluster_id)
+            : c->selects_own_cluster      ? one->is_own
                                           : c->clusters.count == 1 || !one->is_own) {
             c->source = one;
             c->request.cluster_id = one->cluster_id;
@@ -209,17 +210,49 @@ static int compare_catalog_topics(const void *left, const void *right)
     return order != 0 ? order : COMPARE(b->is.time_ms, a->is.time_ms);
 }
 
+static bool is_deleted_at(const struct catalog_topic *t, int64_t at_ms)
+{
+    return t->is.deleted_ms != 0 && (at_ms == 0 || t->is.deleted_ms <= at_ms);
+}
+
+/* A name means the topic that had it at the selected time, or else the last one that had it. */
+static const struct catalog_topic *find_name_holder(const struct catalog *c,
+                                                    const struct catalog_topic *t)
+{
+    while (t + 1 < c->topics.items + c->topics.count && strcmp(t[1].name, t->name) == 0 &&
+           t[1].is.deleted_ms != 0 && !is_deleted_at(t + 1, c->options.at_ms)) {
+        t++;
+    }
+    return t;
+}
+
+static void select_for_totals(struct catalog *c)
+{
+    int64_t count = ARRAY_SUM(int64_t, t, c->topics.items, c->topics.count,
+                              t->is.is_backed_up ? t->is.partition_count : 0);
+    c->request.skips_objects = true;
+    FOR_EACH_MUTABLE(t, c->topics.items, c->topics.count) {
+        t->is_selected = count <= CATALOG_SUMMED_PARTITIONS_MAX;
+    }
+}
+
 static void select_catalog_topics(struct catalog *c)
 {
     ARRAY_SORT(c->topics.items, c->topics.count, compare_catalog_topics);
+    if (c->pattern_count == 0) {
+        select_for_totals(c);
+    }
     for (int i = 0; i < c->pattern_count; i++) {
         const char *word = c->patterns[i];
+        const struct catalog_topic *holder = NULL;
         bool found = false;
         FOR_EACH_MUTABLE(t, c->topics.items, c->topics.count) {
             bool is_first = t == c->topics.items || strcmp(t[-1].name, t->name) != 0;
+            holder = is_first ? find_name_holder(c, t) : holder;
             if (strcmp(word, uuid_format(&t->is.topic_id, TEXT_BUFFER)) == 0 ||
-                (is_first && (t->is.deleted_ms != 0 ? strcmp(word, t->name)
-                                                    : fnmatch(word, t->name, 0)) == 0)) {
+                (t == holder &&
+                 (is_deleted_at(t, c->options.at_ms) ? strcmp(word, t->name)
+                                                     : fnmatch(word, t->name, 0)) == 0)) {
                 t->is_selected = found = true;
             }
         }
@@ -292,6 +325,8 @@ bool catalog_advance(struct catalog *c, const void *response)
 {
     if (response == NULL) {
         c->request.key_prefix = wire_str(c->options.key_prefix);
+        c->request.at_ms = c->options.at_ms;
+        c->request.lists_points = c->options.lists_points;
         c->request.verify = c->options.verifies;
         c->request.with_defaults = c->options.with_defaults;
         c->checkpoint.limiting_cut = -1;
@@ -301,6 +336,10 @@ bool catalog_advance(struct catalog *c, const void *response)
         recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
     if (page == NULL) {
         return false;
+    }
+    if (!page->knows_points && (c->options.at_ms > 0 || c->options.lists_points)) {
+        return ERR_FAIL(&c->error, false,
+                        "a broker runs release 0.10.0, which has no recovery points; upgrade it");
     }
     collect_page(c, page);
     c->request.cursor = page->next_cursor < 0 ? 0 : page->next_cursor;

@@ -10,11 +10,18 @@
 
 enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 
+/* Without a pattern, the catalog has the partitions of all topics if there are at most this many.
+ */
+enum { CATALOG_SUMMED_PARTITIONS_MAX = 1000 };
+
 /* The options of the backup commands and of `topic undelete`. Strings are NULL unless given. */
 struct recovery_options {
     const char *key_prefix;
     const char *cluster_id;
     const char *new_name;
+    int64_t at_ms; /* These two are Unix times, or 0. */
+    int64_t before_ms;
+    bool lists_points;
     enum restore_gap_policy on_gap;
     bool verifies;
     bool with_acls;
@@ -67,6 +74,7 @@ struct catalog {
     const char *const *patterns; /* Names, shell patterns or ids. Each must select a topic. */
     int pattern_count;
     bool previews_restore; /* The caller may then also set request.configs. */
+    bool selects_own_cluster;
 
     struct describe_backup_request request; /* The next one to send. */
     struct err_text error;

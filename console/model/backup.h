@@ -15,6 +15,12 @@ struct partition_backup {
     const char *error;        /* May be NULL. */
 };
 
+/* The parent of a row of catalog_point_fields. */
+struct backup_point_owner {
+    const char *topic;
+    int32_t partition;
+};
+
 struct restore_note {
     const char *text;
 };

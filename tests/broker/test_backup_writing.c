@@ -295,6 +295,7 @@ static void described_segments_are_kept_for_a_limited_time(void **state)
     assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
     assert_non_null(replica_backup(leader()).failure.message);
     leader()->backup->description->current_ms -= 600000;
+    leader()->backup->description->backoff.since_ms -= 600000;
     tiered_await_objects(t, 2 * OBJECTS);
     tiered_set_outage(t, false);
     brokers_run(t, 3000);

@@ -328,13 +328,14 @@ static struct backup_partition *end_generation(const struct backup_partition *ol
     entry.object =
         wire_str(backup_archive_name(next->leader_epoch, old->generation, old->time_ms, arena));
     entry.cause = (int8_t)cause;
-    entry.precedes_loss = has_loss && old->end_offset > old->log_start_offset;
+    bool has_target = old->has_target || next->has_target;
+    entry.precedes_loss = has_target && has_loss && old->end_offset > old->log_start_offset;
     entry.replaced_ms = entry.serves_until_ms = policy->replaced_ms;
     if (entry.precedes_loss) { /* An operator who purged earlier cannot have meant this point. */
         entry.metadata_offset = next->metadata_offset;
     }
     next->generation++;
-    if (!(old->has_target || next->has_target) || !keeps_archive(policy, &entry)) {
+    if ((!has_target && archive->points.count == 0) || !keeps_archive(policy, &entry)) {
         return NULL;
     }
     next->archives.items[next->archives.count++] = entry;

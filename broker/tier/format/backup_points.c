@@ -328,7 +328,7 @@ void backup_suggest_point(const struct remote_call *call, const struct backup_lo
                       problem->end_offset > best.log_start_offset);
     if (best.time_ms >= 0 && !is_affected) {
         problems->items[0].message = wire_str(arena_printf(
-            arena, "%s; the nearest usable point is --at %s", problems->items[0].message.data,
+            arena, "%.380s; the nearest usable point is --at %s", problems->items[0].message.data,
             backup_format_time(best.time_ms, &scratch)));
     }
 }

@@ -9,6 +9,7 @@
  * restore without end, so the action reports the error and stops following it. */
 #include <fnmatch.h>
 
+#include "common/wire/backup.h"
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/restore_topic.h"
@@ -140,6 +141,12 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
         text_add(out, ", %s, up to %s", TEXT_SIZE(p->is.size_bytes),
                  time_format_local(p->is.max_timestamp_ms, TEXT_BUFFER));
     }
+    if (p->is.loss_point_ms > 0 && p->is.loss_point_ms != p->is.time_ms) {
+        text_add(out, "; for the last point before a loss, use --at %sZ",
+                 time_format_utc(p->is.loss_point_ms, TEXT_BUFFER));
+    } else if (start >= end && p->is.stored_bytes > 0 && p->problems.count == 0) {
+        text_add(out, "; other recovery points have some, see --at");
+    }
     if (p->is.open_transaction_count > 0) {
         text_add(out, "; aborts %d open transaction%s", (int)p->is.open_transaction_count,
                  text_plural(p->is.open_transaction_count));
@@ -171,9 +178,9 @@ static bool plan_topic(struct action_plan *plan, const struct catalog *c, const 
     }
     FOR_EACH_ITEM(p, t->partitions) {
         if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL && !repeats) {
-            action_leave_out(plan, name, -1, "partition %d needs --on-gap: %.*s",
-                             (int)p->is.partition, p->problems.items->message.size,
-                             p->problems.items->message.data);
+            action_leave_out(plan, name, -1, "partition %d%s: %.*s", (int)p->is.partition,
+                             p->problems.items->kind == BACKUP_NO_POINT ? "" : " needs --on-gap",
+                             p->problems.items->message.size, p->problems.items->message.data);
             return false;
         }
     }
@@ -214,6 +221,10 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     text_add(plan->title, "Restore %d topic%s", topics, text_plural(topics));
     PLAN_DETAIL(plan, "source", "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
                 catalog_format_cluster(c->source, TEXT_BUFFER));
+    if (c->options.at_ms > 0) {
+        PLAN_DETAIL(plan, "points", "the newest at or before %s",
+                    time_format_local(c->options.at_ms, TEXT_BUFFER));
+    }
     char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
     FOR_EACH_ITEM(config, s->configs) {
         text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
@@ -268,6 +279,7 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
                                          row->topic_id,
                                          wire_str(row->detail),
                                          .replication_factor = -1,
+                                         .at_ms = c->options.at_ms,
                                          .on_gap = (int8_t)c->options.on_gap,
                                          .skip_groups = c->options.skips_groups,
                                          .checkpoint_id = c->checkpoint.checkpoint_id,

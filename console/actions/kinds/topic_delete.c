@@ -30,7 +30,7 @@ static void read_held_topics(struct action_query *q, const void *response, UNUSE
     q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
     if (q->data != NULL && a->spec.ops == &action_topic_hold && a->touched &&
         q->started_ms >= a->response_ms && !is_held(q->data, a->plan.rows)) {
-        a->plan.irreversible = "deleted records cannot be restored";
+        a->plan.irreversible = text_or(a->plan.irreversible, "deleted records cannot be restored");
     }
 }
 
@@ -39,6 +39,7 @@ static void query(struct action_query *q, const struct action_spec *spec,
 {
     struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
     q->is_optional = spec->ops == &action_topic_hold; /* The preview then promises nothing. */
+    body->includes_backups = !q->is_optional;
     body->name = q->is_optional ? wire_str(arena_strdup(&q->arena, spec->topic)) : WIRE_STR_NULL;
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
 }
@@ -59,6 +60,11 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                 t->is_tiered ? ", including those in remote storage" : "");
     plan->possible = !t->internal;
     const struct list_deleted_topics_response *held = spec->queried;
+    bool keeps_points = held != NULL && held->backup_history_ms > 0;
+    if (keeps_points) {
+        PLAN_DETAIL(plan, "backup", "its recovery points are kept for %s",
+                    TEXT_AGE(held->backup_history_ms));
+    }
     if (t->internal) {
         text_add(plan->notice, "Cannot delete an internal topic.");
     } else if (held != NULL && held->retention_ms > 0) {
@@ -66,6 +72,11 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                  "The records are held for %s, or until their disk space is needed. `barnabas "
                  "topic purge %s` erases them sooner.",
                  TEXT_AGE(held->retention_ms), TEXT_SAFE(t->name));
+    } else if (keeps_points) {
+        text_add(plan->notice,
+                 "Only the backed-up records remain. `barnabas topic purge %s` erases them.",
+                 TEXT_SAFE(t->name));
+        plan->irreversible = "the topic is not held; use `backup restore` instead";
     } else {
         bool is_known = held != NULL || m->parts[MODEL_HEALING].is_unsupported;
         text_add(plan->notice, "The topic's records will be deleted permanently%s.",
@@ -146,6 +157,17 @@ static void review_undelete(struct action_plan *plan, const struct action_spec *
     }
 }
 
+static char *describe_deleted(const struct list_deleted_topics_response_topic *t,
+                              char out[TEXT_MAX])
+{
+    text_add(out, "id %s, deleted %s, %d partition%s, %s", UUID_TEXT(&t->topic_id),
+             time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
+             text_plural(t->partition_count),
+             t->expires_ms == 0 ? "only recovery points"
+                                : TEXT_FORMAT("%d lost", (int)t->lost_partition_count));
+    return out;
+}
+
 /* A name selects all its held topics for a purge, and the newest for an undelete. */
 static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)
@@ -163,23 +185,30 @@ static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
         if (!wire_str_is(t->name, wanted) && strcmp(id, wanted) != 0) {
             continue;
         }
+        if (!purges && t->expires_ms == 0) {
+            return ERR_FAIL(text, plan->row_count > 0,
+                            "topic %s is no longer held; use `barnabas backup restore`",
+                            spec->topic);
+        }
         if (!purges && plan->row_count > 0) {
             PLAN_NOTE(plan, "An older topic of this name is held too; its id %s selects it.", id);
             break;
         }
-        const char *state =
-            TEXT_FORMAT("id %s, deleted %s, %d partition%s, %d lost", id,
-                        time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
-                        text_plural(t->partition_count), (int)t->lost_partition_count);
-        action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state,
-                            purges ? NULL : "undeleted")
+        action_resource_row(plan, wire_str_dup(&plan->arena, t->name),
+                            describe_deleted(t, TEXT_BUFFER), purges ? NULL : "undeleted")
             ->topic_id = t->topic_id;
         if (!purges) {
             review_undelete(plan, spec, m, t);
+        } else if (t->borrowers.size > 0) {
+            PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
+                      TEXT_SAFE(wire_str_dup(&plan->arena, t->borrowers)));
         }
     }
     if (purges) {
-        text_add(plan->notice, "The records will be erased permanently, also in remote storage.");
+        PLAN_NOTE(
+            plan,
+            "The records will be erased permanently, also in remote storage and in all recovery "
+            "points. Copies in other topics, such as the source of a restore, remain.");
         text_format(plan->confirm_name, "%s", spec->topic);
     }
     err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list-deleted`",

@@ -117,6 +117,8 @@ static bool is_blocked(struct action_plan *plan, const struct model *m, const st
 {
     const struct model_settings *s = model_find_settings(m, t->name, MODEL_NO_BROKER);
     const struct model_setting *policy = s == NULL ? NULL : model_find_setting(s, "cleanup.policy");
+    const struct model_setting *target =
+        s == NULL ? NULL : model_find_setting(s, "remote.backup.target.ms");
     if (t->internal) {
         text_add(plan->notice, "Cannot truncate an internal topic.");
     } else if (s == NULL) {
@@ -124,6 +126,11 @@ static bool is_blocked(struct action_plan *plan, const struct model *m, const st
     } else if (policy != NULL && str_equal(policy->value, "compact")) {
         text_add(plan->notice, "Cannot truncate: the topic's cleanup.policy is compact. Set it to "
                                "compact,delete first, which also enables retention.");
+    } else if (target != NULL && !str_equal(target->value, "-1") &&
+               plan->detail_count < ACTION_MAX_DETAILS / 2) {
+        PLAN_DETAIL(plan, "backup",
+                    "recovery points keep the records; `barnabas backup purge %s` erases them",
+                    TEXT_SAFE(t->name));
     }
     return plan->notice[0] != '\0';
 }

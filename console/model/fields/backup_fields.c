@@ -4,6 +4,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/model/backup.h"
 #include "console/model/fields/rows.h"
+#include "console/model/time_format.h"
 
 /* clang-format off */
 #define OWNER struct partition_backup
@@ -69,18 +70,32 @@ struct field_table backup_fields = TABLE(
 GETTER(get_stored_name, wire_str_dup(at->arena, it->name))
 GETTER(get_stored_records, it->is_tiered ? "tiered" : it->is_backed_up ? "copied" : "none")
 GETTER(get_stored_deleted, it->deleted_ms != 0)
+/* The parent has the totals of the topic's partitions. */
+#define TOTALS ((const struct describe_backup_response_partition *)at->parent)
+GETTER(get_total_points, TOTALS->point_count)
+GETTER(get_total_oldest, TOTALS->point_count > 0 ? TOTALS->oldest_point_ms : TOTALS->point_count)
+GETTER(get_total_bytes, TOTALS->point_count > 0 ? TOTALS->stored_bytes : TOTALS->point_count)
+#undef TOTALS
 struct field_table catalog_topic_fields = TABLE(
     {DERIVED(get_stored_name), OUTPUT("topic", TEXT, "topic", "The topic")},
     {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id in the source")},
     {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
     {DERIVED(get_stored_records), OUTPUT("records", TEXT, "records", "`tiered`, `copied`, `none`")},
-    {DERIVED(get_stored_deleted), OUTPUT("deleted", FLAG, "deleted", "It was deleted and held")},
+    {DERIVED(get_stored_deleted), OUTPUT("deleted", FLAG, "deleted", "It was deleted")},
+    {DERIVED(get_total_points),
+        OUTPUT("points", COUNT, "points", "The most recovery points of any partition")},
+    {DERIVED(get_total_oldest),
+        OUTPUT("oldest_point_ms", TIME, "since (UTC)", "All partitions have a point this old")},
+    {DERIVED(get_total_bytes), OUTPUT("stored_bytes", BYTES, "stored", "What all points keep")},
 );
 #undef OWNER
 
 #define OWNER struct describe_backup_response_partition
 GETTER(get_stored_topic, (const char *)at->parent)
 GETTER(get_stored_newest, it->max_timestamp_ms > 0 ? it->max_timestamp_ms : MODEL_NONE)
+GETTER(get_stored_time, it->time_ms > 0 ? it->time_ms : MODEL_NONE)
+GETTER(get_stored_oldest, it->point_count > 0 ? it->oldest_point_ms : MODEL_NONE)
+GETTER(get_stored_loss, it->loss_point_ms > 0 ? it->loss_point_ms : MODEL_NONE)
 struct field_table catalog_partition_fields = TABLE(
     {DERIVED(get_stored_topic), OUTPUT("topic", TEXT, "topic", "The topic")},
     {MEMBER(partition), OUTPUT("partition", ID, "partition", "The partition")},
@@ -94,12 +109,36 @@ struct field_table catalog_partition_fields = TABLE(
         OUTPUT("borrowed_segments", COUNT, "borrowed", "Those of another source")},
     {MEMBER(open_transaction_count), JSON("open_transactions", COUNT, "A restore aborts them")},
     {MEMBER(problem_count), OUTPUT("problems", COUNT, "problems", "Gaps and unusable objects")},
+    {DERIVED(get_stored_time), JSON("point_ms", TIME, "The point that the fields above describe")},
+    {MEMBER(point_count), OUTPUT("points", COUNT, "points", "All recovery points")},
+    {DERIVED(get_stored_oldest), OUTPUT("oldest_point_ms", TIME, "since (UTC)", "The oldest one")},
+    {MEMBER(stored_bytes), OUTPUT("stored_bytes", BYTES, "stored", "What all points keep")},
+    {DERIVED(get_stored_loss), JSON("loss_point_ms", TIME, "The last point before a loss")},
+);
+#undef OWNER
+
+#define OWNER struct describe_backup_response_point
+GETTER(get_point_topic, ((const struct backup_point_owner *)at->parent)->topic)
+GETTER(get_point_partition, ((const struct backup_point_owner *)at->parent)->partition)
+GETTER(get_point_at, arena_printf(at->arena, "%sZ", time_format_utc(it->time_ms, TEXT_BUFFER)))
+struct field_table catalog_point_fields = TABLE(
+    {DERIVED(get_point_topic), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {DERIVED(get_point_partition), OUTPUT("partition", ID, "partition", "The partition")},
+    {DERIVED(get_point_at), OUTPUT("at", TEXT, "at", "The value of `--at` that selects it")},
+    {MEMBER(time_ms), JSON("point_ms", TIME, "When it was written")},
+    {MEMBER(log_start_offset), OUTPUT("log_start_offset", COUNT, "start", "The first offset")},
+    {MEMBER(end_offset), OUTPUT("end_offset", COUNT, "end", "The offset after the last")},
+    {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "Its segments, which points share")},
+    {MEMBER(precedes_loss),
+        OUTPUT("precedes_loss", FLAG, "before loss", "It stays until it is purged")},
 );
 #undef OWNER
 
 #define OWNER struct list_deleted_topics_response_topic
 GETTER(get_held_name, wire_str_dup(at->arena, it->name))
 GETTER(get_held_by, wire_str_dup(at->arena, it->deleted_by))
+GETTER(get_held_expiry, it->expires_ms > 0 ? it->expires_ms : MODEL_NONE)
+GETTER(get_held_backup, it->backup_expires_ms > 0 ? it->backup_expires_ms : MODEL_NONE)
 struct field_table held_topic_fields = TABLE(
     {DERIVED(get_held_name), OUTPUT("topic", TEXT, "topic", "The topic")},
     {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id")},
@@ -108,7 +147,10 @@ struct field_table held_topic_fields = TABLE(
         OUTPUT("lost_partitions", COUNT, "lost", "Those without a complete replica")},
     {DERIVED(get_held_by), OUTPUT("deleted_by", PRINCIPAL, "deleted by", "A principal")},
     {MEMBER(deleted_ms), OUTPUT("deleted_ms", TIME, "deleted (UTC)", "When it was deleted")},
-    {MEMBER(expires_ms), OUTPUT("expires_ms", TIME, "expires (UTC)", "When its data is erased")},
+    {DERIVED(get_held_expiry),
+        OUTPUT("expires_ms", TIME, "expires (UTC)", "Until then it is held, and can be undeleted")},
+    {DERIVED(get_held_backup),
+        OUTPUT("backup_expires_ms", TIME, "backup until", "Until then it has recovery points")},
 );
 #undef OWNER
 

@@ -110,6 +110,7 @@ static bool expand_marker(struct document *d, const char *line)
     const struct field_table *listing = strcmp(name, "backup-topics") == 0 ? &catalog_topic_fields
                                         : strcmp(name, "backup-partitions") == 0
                                             ? &catalog_partition_fields
+                                        : strcmp(name, "backup-points") == 0 ? &catalog_point_fields
                                         : strcmp(name, "deleted-topics") == 0 ? &held_topic_fields
                                         : strcmp(name, "schema-check") == 0 ? &registry_check_fields
                                         : strcmp(name, "blocked-users") == 0 ? &blocked_user_fields
