@@ -369,7 +369,8 @@ static enum kafka_error check_combination(void *ctx, const struct image *image,
     bool valid =
         resource == NULL || resource->check_combination == NULL ||
         resource->check_combination(broker->settings, override_of, &from, text) == ERR_NONE;
-    if (valid && type == IMAGE_RESOURCE_TOPIC) {
+    if (valid && type == IMAGE_RESOURCE_TOPIC &&
+        image_topic_by_name(controller_image(broker->controller), name) != NULL) {
         struct override old = {image_configs(controller_image(broker->controller), type, name)};
         struct topic_settings before = topic_settings_resolve(broker->settings, override_of, &old);
         struct topic_settings after = topic_settings_resolve(broker->settings, override_of, &from);

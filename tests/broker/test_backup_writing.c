@@ -544,6 +544,40 @@ static void a_description_goes_with_its_topic_after_a_restart(void **state)
     assert_int_equal(described_cluster()->topics.count, 0);
 }
 
+static void deleted_records_and_topics_stay_for_the_history(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "30000");
+    configure("deleted.topic.retention.ms", "0");
+    for (int i = 0; i < 2; i++) {
+        brokers_produce(t, "t", 1);
+        brokers_run(t, TARGET_MS);
+    }
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){1}), KAFKA_NONE);
+    for (size_t segments = 2; segments > 0; segments--) {
+        brokers_run(t, TARGET_MS);
+        brokers_stop(t, 1);
+        brokers_start(t, 1);
+        brokers_run(t, 20000);
+        assert_int_equal(tiered_object_count(t), segments * OBJECTS);
+        tiered_await_objects(t, (segments - 1) * OBJECTS);
+        if (segments == 2) {
+            brokers_delete_topic(t, "t");
+        }
+    }
+    assert_null(described());
+}
+
+static void only_a_new_cluster_has_a_history_by_default(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    struct image *upgraded = image_new();
+    assert_int_equal(backups_history_ms(upgraded, NULL, -1), 0);
+    assert_int_equal(backups_history_ms(first_tier()->config.image, NULL, -1), 604800000);
+    image_free(upgraded);
+}
+
 static void commit_for_g(int64_t offset)
 {
     struct txn_fixture f = {.cluster = t};
@@ -963,6 +997,8 @@ int main(void)
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(deleted_records_and_topics_stay_for_the_history, end_cluster),
+        cmocka_unit_test_teardown(only_a_new_cluster_has_a_history_by_default, end_cluster),
         cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),
         cmocka_unit_test_teardown(one_response_without_an_offset_does_not_remove_it, end_cluster),
         cmocka_unit_test_teardown(a_wrong_clock_removes_nothing_from_the_backup, end_cluster),

@@ -3,6 +3,7 @@
 #include "broker/log/cleaner/removal.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/produce.h"
+#include "common/wire/messages/purge_backup.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 
@@ -291,6 +292,29 @@ static void a_sole_replica_waits_only_once(void **state UNUSED)
     assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NONE);
 }
 
+/* In release 0.10.0, the backup shrank to the stale leader's log. */
+static void the_point_before_a_loss_stays_until_it_is_purged(void **state UNUSED)
+{
+    configure("remote.backup.history.ms", "0");
+    fall_behind();
+    elect(2, HANG);
+    brokers_run(t, TIMEOUT_MS);
+    back_up(2 * STORED); /* Only the leader epochs now reveal the loss. */
+    tiered_set_outage(t, false);
+    brokers_run(t, 6 * TIMEOUT_MS);
+    brokers_stop(t, 2);
+    brokers_start(t, 2);
+    brokers_run(t, 3 * TIMEOUT_MS);
+    assert_non_null(tiered_find_object(t, "archive-", ""));
+    assert_non_null(tiered_find_object(t, LAST_SEGMENT, ".log"));
+    struct purge_backup_request purge = {brokers_replica(t, 2, "t")->key.topic_id,
+                                         .before_ms = INT64_MAX};
+    call_leader(&f, "t", WIRE_PURGE_BACKUP, 0, &purge);
+    brokers_run(t, TIMEOUT_MS);
+    assert_null(tiered_find_object(t, "archive-", ""));
+    assert_null(tiered_find_object(t, LAST_SEGMENT, ".log"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
 
 int main(void)
@@ -308,6 +332,7 @@ int main(void)
         TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
         TEST(a_lost_commit_marker_is_replaced),
         TEST(a_lost_abort_marker_is_replaced),
+        TEST(the_point_before_a_loss_stays_until_it_is_purged),
         TEST(a_clean_election_does_not_wait),
         TEST(a_sole_replica_waits_only_once),
     };

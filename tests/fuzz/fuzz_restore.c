@@ -6,6 +6,7 @@
 #include "broker/tier/tier_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/restore_offsets.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/update_restore.h"
@@ -17,9 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const int16_t keys[] = {WIRE_RESTORE_TOPIC,   WIRE_DESCRIBE_RESTORES,
-                                   WIRE_TAKE_OVER_TOPIC, WIRE_CLAIM_PREFIX,
-                                   WIRE_UPDATE_RESTORE,  WIRE_RESTORE_OFFSETS};
+    static const int16_t keys[] = {WIRE_RESTORE_TOPIC, WIRE_DESCRIBE_RESTORES, WIRE_TAKE_OVER_TOPIC,
+                                   WIRE_CLAIM_PREFIX,  WIRE_UPDATE_RESTORE,    WIRE_RESTORE_OFFSETS,
+                                   WIRE_PURGE_BACKUP};
     struct arena arena = {0};
     struct three_brokers *t =
         tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.interval.ms=500", NULL});
@@ -40,6 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct restore_topic_request *restore = body;
         struct update_restore_request *update = body;
         struct restore_offsets_request *offsets = body;
+        struct purge_backup_request *purge = body;
         if (key == WIRE_RESTORE_TOPIC && uuid_is_zero(&restore->topic_id)) {
             restore->topic_id = source;
             restore->cluster_id = wire_str(node->broker->tier->backup_id);
@@ -47,6 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             update->topic_id = restored;
         } else if (key == WIRE_RESTORE_OFFSETS && uuid_is_zero(&offsets->topic_id)) {
             offsets->topic_id = restored;
+        } else if (key == WIRE_PURGE_BACKUP && uuid_is_zero(&purge->topic_id)) {
+            purge->topic_id = source;
         }
         struct raw_conn *conn = raw_conn_new_at(node, key == WIRE_UPDATE_RESTORE ? 9093 : 9092);
         const struct restore_topic_response *response = raw_conn_call(conn, key, 0, body, &arena);

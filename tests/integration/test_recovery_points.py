@@ -10,7 +10,7 @@ import pytest
 from tests.support import guide_steps
 from tests.support.backup_fixture import TARGET, TIERED, BackupCluster, Transaction
 
-pytestmark = pytest.mark.needs('kcat')
+pytestmark = [pytest.mark.needs('kcat'), pytest.mark.slow]
 KINDS = {'plain': TARGET, 'tiered': TIERED}
 
 
@@ -122,6 +122,8 @@ class RecoveryPoints(unittest.TestCase):
         self.command('topic purge orders --confirm orders')
         self.cluster.until('the erasure', lambda: not self.stores('first'))
         self.assertTrue(self.stores('second'))
+        self.assertIn('--confirm', self.command('cluster alter-config remote.backup.target.ms=-1', 1))
+        self.assertIn('at least', self.command('cluster alter-config remote.backup.target.ms=0', 1))
 
     def test_a_purge_spares_borrowed_segments(self):
         records = self.fill('orders', TIERED, 'a', 'b')

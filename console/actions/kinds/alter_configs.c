@@ -181,6 +181,12 @@ static bool may_delete_records(const char *key, const char *from, const char *to
     return false;
 }
 
+/* Without the default target, topics with remote.log.delete.on.disable=true lose their backups. */
+static bool ends_backups(const char *key, const char *to)
+{
+    return strcmp(key, "remote.backup.target.ms") == 0 && (to == NULL || to[0] == '-');
+}
+
 bool alter_configs_changes_retention(const struct model_setting *now, const char *value)
 {
     const char *key = now->name;
@@ -360,7 +366,8 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
             "brokers do not reveal sensitive values, and the journal does not keep them";
     } else {
         pl->loses_data |=
-            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to);
+            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to) ||
+            (t == NULL && ends_backups(change.key, to));
     }
 }
 
