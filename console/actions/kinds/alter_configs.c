@@ -182,9 +182,9 @@ static bool may_delete_records(const char *key, const char *from, const char *to
 }
 
 /* Without the default target, topics with remote.log.delete.on.disable=true lose their backups. */
-static bool ends_backups(const char *key, const char *to)
+static bool ends_backups(const struct model_topic *t, const char *key, const char *to)
 {
-    return strcmp(key, "remote.backup.target.ms") == 0 && (to == NULL || to[0] == '-');
+    return t == NULL && strcmp(key, "remote.backup.target.ms") == 0 && (to == NULL || to[0] == '-');
 }
 
 bool alter_configs_changes_retention(const struct model_setting *now, const char *value)
@@ -366,8 +366,8 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
             "brokers do not reveal sensitive values, and the journal does not keep them";
     } else {
         pl->loses_data |=
-            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to) ||
-            (t == NULL && ends_backups(change.key, to));
+            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to);
+        pl->loses_data |= ends_backups(t, change.key, to);
     }
 }
 

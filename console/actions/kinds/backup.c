@@ -154,6 +154,21 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
     return out;
 }
 
+/* Returns true if a partition has a problem that the options do not accept. */
+static bool leave_out_if_unusable(struct action_plan *plan, const struct recovery_options *o,
+                                  const struct catalog_topic *t, const char *name)
+{
+    FOR_EACH_ITEM(p, t->partitions) {
+        if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL) {
+            action_leave_out(plan, name, -1, "partition %d%s: %.*s", (int)p->is.partition,
+                             p->problems.items->kind == BACKUP_NO_POINT ? "" : " needs --on-gap",
+                             p->problems.items->message.size, p->problems.items->message.data);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds a row for each partition, whose `detail` is the topic's name. Returns false if the topic is
  * left out, or was requested earlier. */
 static bool plan_topic(struct action_plan *plan, const struct catalog *c, const struct model *m,
@@ -176,13 +191,8 @@ static bool plan_topic(struct action_plan *plan, const struct catalog *c, const 
         action_leave_out(plan, name, -1, "the topic exists; choose another name with --as");
         return false;
     }
-    FOR_EACH_ITEM(p, t->partitions) {
-        if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL && !repeats) {
-            action_leave_out(plan, name, -1, "partition %d%s: %.*s", (int)p->is.partition,
-                             p->problems.items->kind == BACKUP_NO_POINT ? "" : " needs --on-gap",
-                             p->problems.items->message.size, p->problems.items->message.data);
-            return false;
-        }
+    if (!repeats && leave_out_if_unusable(plan, o, t, name)) {
+        return false;
     }
     for (int i = 0; i < MAX(t->partitions.count, 1); i++) {
         struct action_row *row = action_resource_row(

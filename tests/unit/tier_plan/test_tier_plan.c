@@ -27,7 +27,9 @@ enum {
     DESCRIBED = 1 << 8, /* The stored chain has it. */
     OUTDATED = 1 << 9,  /* It was uploaded before the compaction. */
     RECENT = 1 << 10,   /* The unfinished copy has only just been noticed. */
-    UNRECORDED = 1 << 11
+    UNRECORDED = 1 << 11,
+    NEEDED = 1 << 12, /* An earlier recovery point has it. */
+    LENT = 1 << 13
 };
 
 struct remote_row {
@@ -56,6 +58,7 @@ struct situation {
     int64_t min_end_offset;
     int64_t undescribed_ms; /* For how long the description has lacked the log start offset. */
     struct log_damage damage;
+    bool is_unread;
     bool is_unwritten;
     bool is_in_doubt;
     bool has_target;
@@ -76,6 +79,7 @@ struct world {
     const struct remote_segment *pointers[REMOTE_MAX];
     struct epoch_entry segment_epochs[REMOTE_MAX];
     struct chain_link links[REMOTE_MAX];
+    struct backup_partition_reference needed[REMOTE_MAX];
     struct unfinished_copy unfinished[REMOTE_MAX];
     struct epoch_entry epoch;
     struct epochs epochs;
@@ -137,6 +141,13 @@ static void add_remote_segment(const struct situation *in, const struct remote_r
         world.unfinished[view->unfinished_count++] = (struct unfinished_copy){
             segment->id, NOW_MS - TIER_TRANSIT_MS + ((flags & RECENT) != 0)};
     }
+    if (flags & NEEDED) {
+        view->backup.needed.items = world.needed;
+        world.needed[view->backup.needed.count++].id = segment->id;
+    }
+    if (flags & LENT) {
+        view->lent = (struct lent_range){row->start, row->end};
+    }
     if (flags & DESCRIBED) {
         struct chain *stored = &view->backup.stored;
         stored->items[stored->count++] = (struct chain_link){segment->id, row->start, row->end};
@@ -193,6 +204,7 @@ static void build_replica(const struct situation *in, struct tier_view *view)
                                           .repair_after_ms = NOW_MS + !in->has_waited_for_leader};
     view->backup.is_tracked = !in->is_follower;
     view->backup.is_written = !in->is_unwritten;
+    view->backup.knows_needed = !in->is_unread;
     view->backup.is_in_doubt = in->is_in_doubt;
     view->backup.min_end_offset = in->min_end_offset;
     view->backup.current_ms = NOW_MS - in->undescribed_ms;
@@ -283,7 +295,9 @@ static const char *describe_plan(const struct tier_view *view)
         APPEND(text, "take over %c", name_of(plan.upload.borrowed));
     }
     FOR_EACH(segment, plan.deletion.segments, plan.deletion.count) {
-        APPEND(text, "delete %c", name_of(*segment));
+        APPEND(text, "%s %c",
+               plan.deletion.keeps_objects[segment - plan.deletion.segments] ? "release" : "delete",
+               name_of(*segment));
     }
     assert_int_equal(plan.deletion.obsolete_segments, plan.deletion.count);
     assert_int_equal(plan.deletion.obsolete_bytes, plan.deletion.count * SIZE);
@@ -316,6 +330,18 @@ static const struct row PLANS[] = {
     {"a leader without a session",
      {.remote = {{0, 10, 0}}, .lacks_session = true, .start = 10},
      "upload 10"},
+    {"a point keeps the objects",
+     {.remote = {{0, 10, NEEDED}, {10, 30, 0}}, .start = 30},
+     "release a, delete b"},
+    {"until it is given up",
+     {.remote = {{0, 10, DELETING}, {10, 30, DELETING | NEEDED}}, .start = 30, .local_start = 30},
+     "delete a"},
+    {"the points are not known yet",
+     {.remote = {{0, 30, DELETING}}, .start = 30, .local_start = 30, .is_unread = true},
+     ""},
+    {"a borrower keeps an orphan's objects",
+     {.remote = {{0, 10, 0}, {10, 20, LENT}, {20, 30, 0}}, .mode = TIER_MODE_ORPHAN},
+     "delete a, release b, delete c"},
     {"uploads and deletions together",
      {.remote = {{0, 10, 0}, {10, 20, 0}}, .start = 20},
      "upload 20, delete a, delete b"},
