@@ -207,6 +207,7 @@ static bool has_same_configs(const struct backup_partition *a, const struct back
     return a->configs.count == b->configs.count &&
            FIND_INDEX(i, a->configs.count,
                       !wire_str_equal(a->configs.items[i].name, b->configs.items[i].name) ||
+                          a->configs.items[i].origin != b->configs.items[i].origin ||
                           !wire_str_equal(a->configs.items[i].value, b->configs.items[i].value)) <
                0;
 }

@@ -13,10 +13,11 @@ static struct backup_settings settings_of(const char *assignment, struct arena *
 {
     struct broker_settings *bs = broker_settings_new();
     struct err_text text = {""};
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
     if (assignment != NULL) {
         assert_int_equal(broker_settings_set(bs, assignment, &text), ERR_NONE);
     }
-    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    broker_settings_refresh(bs);
     struct backup_settings copy = backup_settings_copy(bs, arena);
     broker_settings_free(bs);
     return copy;
@@ -83,6 +84,9 @@ static void inherited_settings_that_differ_become_overrides(UNUSED void **state)
         {"min.insync.replicas=2", .source = "min.insync.replicas=2"},
         {"", .source = "log.retention.hours=1", .local = "log.retention.ms=3600000"},
         {"", .source = "log.cleaner.min.cleanable.ratio=0.50"},
+        {"remote.backup.history.ms=9", .source = "remote.backup.history.ms=9"},
+        {"remote.backup.target.ms=300000", .source = "remote.backup.target.ms=300000"},
+        {"", .local = "remote.backup.target.ms=300000"},
         {"", .source = "log.preallocate=true"},
         {"", .local = "deleted.topic.retention.ms=5"},
         {"retention.ms=5", .source = "log.retention.ms=-1", .own = "retention.ms=5"},
