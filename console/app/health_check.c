@@ -220,6 +220,10 @@ static void on_store_described(void *ctx, const struct client_result *result)
 static void add_stored_copy(const struct options *o, const struct model *m, char summary[TEXT_MAX])
 {
     enum { STORE_READ_MS = 3000 };
+    if (o->check_broker != MODEL_NO_BROKER || o->check_group != NULL ||
+        model_count(m).offline <= 0) {
+        return;
+    }
     LOCAL_ARENA(arena);
     struct stored_copies *copies = stored_copies_new(m, &arena);
     FOR_EACH_PARTITION(p, m) {
@@ -310,9 +314,7 @@ int health_check_run(const struct options *o)
         return CHECK_UNKNOWN;
     }
     enum model_health health = check(o, m, summary);
-    if (!of_broker && o->check_group == NULL && model_count(m).offline > 0) {
-        add_stored_copy(o, m, summary);
-    }
+    add_stored_copy(o, m, summary);
     if (m->mute_error != NULL) {
         PRINT_ERROR("%s", TEXT_SAFE(m->mute_error));
     }

@@ -1,6 +1,7 @@
 /* An uncleanly elected leader loads what only the object store has. Brokers 1 and 2 host topic "t".
  * tests/integration/test_store_recovery.py replaces whole disks. */
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
@@ -179,6 +180,30 @@ static void damage_in_every_compacted_replica_is_repaired(void **state UNUSED)
     assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), 2);
 }
 
+static void an_outdated_copy_repairs_nothing(void **state UNUSED)
+{
+    char path[128];
+    brokers_reassign(t, "t", (int32_t[]){1}, 1);
+    brokers_run(t, 3000);
+    back_up_key("deleted", "1");
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .error = ERR_UNREACHABLE});
+    back_up_key("deleted", NULL);
+    compact_at_once();
+    for (int i = 0; i < 3; i++) {
+        back_up_key("a", "1");
+        log_delay_compaction(log_of(1), 0); /* The cleaner would wait an hour for the uploads. */
+        log_delay_compaction(log_of(1), 1);
+    }
+    assert_true(log_removed_offset(log_of(1)) > 1);
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_stop(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node, path);
+    brokers_start(t, 1);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_int_equal(log_damage_from(log_of(1), 0)->first_offset, 0);
+}
+
 static void count_discarded(void *ctx, const char *path, const uint8_t *data UNUSED, size_t size)
 {
     *(size_t *)ctx +=
@@ -326,6 +351,7 @@ int main(void)
         TEST(deleted_records_do_not_return),
         TEST(a_deleted_key_does_not_return),
         TEST(damage_in_every_compacted_replica_is_repaired),
+        TEST(an_outdated_copy_repairs_nothing),
         TEST(the_wait_is_bounded_and_a_diverged_tail_is_set_aside),
         TEST(a_load_survives_a_failing_store_and_a_crash),
         TEST(an_operator_can_give_up_a_load),

@@ -11,6 +11,7 @@
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
@@ -254,6 +255,7 @@ static void set_tiering(struct server *server)
 static void set_backups(struct server *server)
 {
     const struct simulation *run = server->simulation;
+    set_number(server, "remote.backup.election.timeout.ms", store_recovery_timeout_ms(run));
     if (run->disaster != NULL) {
         set(server, "rsm.config.key.prefix", disaster_key_prefix(run));
         set_number(server, "remote.backup.interval.ms", run->disaster->interval_ms);

@@ -6,6 +6,7 @@
  * Failure modes:
  * - A leader has appended without the stored records, because the store was down. That loss is
  *   final, because clients have seen the new records.
+ * - The leader has already been replaced. Its log must not get later epochs than its own.
  * - The logs have diverged. The leader epochs give their common prefix (KIP-279).
  * - One of them was compacted beyond that prefix. The store may then lack the tombstones for the
  *   log's records, or the log may lack records that its own tail had replaced. */
@@ -60,6 +61,9 @@ struct comparison comparison_judge(const struct compared_log *log,
                                    const struct backup_partition *stored)
 {
     ASSERT(log->start_offset <= log->end_offset);
+    if (stored->leader_epoch > log->leader_epoch) {
+        return (struct comparison){COMPARISON_KEEP, log->end_offset};
+    }
     struct stored_lineage lineage = trace_lineage(log, stored);
     int64_t shared_end = lineage.shared_end;
     ASSERT(shared_end <= log->end_offset);

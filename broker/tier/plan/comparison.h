@@ -13,6 +13,7 @@ struct compared_log {
     int64_t end_offset;
     int64_t clean_offset;  /* See log_highest_clean_offset(). */
     int64_t mapped_offset; /* See log_mapped_offset(). */
+    int32_t leader_epoch;  /* The one that is about to begin. */
 };
 
 enum comparison_verdict {

@@ -107,6 +107,9 @@ static enum err append_end_marker(const struct partition_restore *r, struct txn_
 enum err restore_end_transactions(const struct partition_restore *r,
                                   const struct backup_partition *source, struct err_text *text)
 {
+    if (!log_last_stable_known(r->target.log)) {
+        return ERR_FAIL(text, ERR_BUSY, "the producer state is being rebuilt");
+    }
     size_t count = log_producers(r->target.log, NULL);
     AUTO_FREE struct log_producer *producers = mem_array(count + 1, sizeof *producers);
     (void)log_producers(r->target.log, producers);

@@ -92,8 +92,9 @@ static struct comparison compare_log(struct partition_restore *r)
 {
     const struct log *log = r->target.log;
     const struct backup_partition *stored = &r->attempt.plan.description;
-    struct compared_log facts = {log_leader_epochs(log), log_start(log), log_assigned_end(log),
-                                 log_highest_clean_offset(log), log_mapped_offset(log)};
+    struct compared_log facts = {log_leader_epochs(log), log_start(log),
+                                 log_assigned_end(log),  log_highest_clean_offset(log),
+                                 log_mapped_offset(log), r->target.leader_epoch};
     struct comparison result = comparison_judge(&facts, stored);
     r->recovery->from_offset = result.from_offset;
     r->status.end_offset = stored->end_offset;

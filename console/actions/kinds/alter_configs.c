@@ -245,6 +245,7 @@ static bool is_barnabasd_config(const char *key)
                                  "remote.backup.history.ms remote.backup.target.ms "
                                  "metrics.detail remote.log.scrubber.interval.ms "
                                  "remote.log.scrubber.read.max.bytes.per.day "
+                                 "remote.backup.election.timeout.ms "
                                  "self.healing.disk.mode self.healing.disk.threshold.percent "
                                  "self.healing.fill.mode self.healing.max.bytes.per.second "
                                  "self.healing.max.failed.brokers self.healing.rack.mode "

@@ -22,6 +22,7 @@
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/checkers/store_recovery.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
 
@@ -59,6 +60,7 @@ struct election_checker {
     uint64_t disk_failures[SERVERS_MAX];
     int64_t watch_until_us; /* Until then, the logs are checked after every event. */
     int64_t next_recovery_check_us;
+    struct backup_reports backups;
     bool has_loss;
     struct err_text pending; /* What has not recovered from the loss yet. */
 };
@@ -217,6 +219,7 @@ static void check_leader(void *ctx, struct replica *replica)
 {
     struct election_checker *self = ctx;
     struct committed_log *committed = committed_log_of(self, replica);
+    store_recovery_check(self->run, &self->backups, replica, &self->status);
     if (committed == NULL || !replica->leading || replica_log(replica) == NULL ||
         replica->leader_epoch < committed->leader_epoch ||
         !faults_explain_loss(self->run, (int)(committed - self->logs))) {
@@ -394,6 +397,7 @@ void election_checker_finish(struct simulation *run)
     for (int i = 0; i < SERVERS_MAX; i++) {
         image_free(self->images[i]);
     }
+    mem_free(self->backups.items);
     mem_free(self->reported);
     mem_free(self);
 }

@@ -113,6 +113,8 @@
       "A reported unclean election after a loss of data may lose records. The other checks end.")  \
     X(UNCONSULTED_REPLICA, EXCUSED,                                                                \
       "A leader cannot recover records from a replica that did not answer.")                       \
+    X(UNCONSULTED_STORE, EXCUSED,                                                                  \
+      "A leader does without the object store after remote.backup.election.timeout.ms.")           \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
       "A leader cannot recover while the replica that it copies has irreparable damage.")          \
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \

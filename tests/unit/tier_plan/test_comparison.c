@@ -50,8 +50,12 @@ static void every_case_has_its_verdict(void **state UNUSED)
 {
     FOR_EACH(c, CASES, ARRAY_LENGTH(CASES)) {
         struct epochs epochs = {0};
-        struct compared_log log = {&epochs, (int64_t)strspn(c->log, "."), (int64_t)strlen(c->log),
-                                   c->compaction.log_clean, c->compaction.log_mapped};
+        struct compared_log log = {&epochs,
+                                   (int64_t)strspn(c->log, "."),
+                                   (int64_t)strlen(c->log),
+                                   c->compaction.log_clean,
+                                   c->compaction.log_mapped,
+                                   .leader_epoch = 7};
         for (int64_t at = log.start_offset; at < log.end_offset; at++) {
             (void)epochs_assign(&epochs, c->log[at] - '0', at);
         }
@@ -69,6 +73,8 @@ static void every_case_has_its_verdict(void **state UNUSED)
                 .start_offset = at, .valid_end = at + 1, .epochs = {&entries[at], 1}};
         }
         struct comparison result = comparison_judge(&log, &stored);
+        log.leader_epoch = 4;
+        assert_int_equal(comparison_judge(&log, &stored).verdict, COMPARISON_KEEP);
         epochs_free(&epochs);
         if (result.verdict != c->expected.verdict ||
             result.from_offset != c->expected.from_offset) {

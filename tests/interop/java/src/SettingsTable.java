@@ -72,6 +72,8 @@ public class SettingsTable {
         intend("extra", "deleted.topic.retention.ms");
         // Kafka has no backups.
         intend("extra", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
+        // Kafka's elections ignore remote storage.
+        intend("extra", "remote.backup.election.timeout.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");

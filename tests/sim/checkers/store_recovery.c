@@ -1,0 +1,76 @@
+#include "tests/sim/checkers/store_recovery.h"
+
+#include "broker/replica/replica_internal.h"
+#include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/workloads/tiering.h"
+
+enum { FASTEST_CLOCK_PERCENT = 112 };
+
+struct backup_report {
+    struct replica_key key;
+    int32_t leader_epoch;
+    int64_t end_offset; /* At most 0 if the leader has reported none. */
+    int64_t seen_us;    /* No later leader had been elected by this time. */
+};
+
+/* With the shortest timeout, elections still discard records that are in the store. */
+int64_t store_recovery_timeout_ms(const struct simulation *run)
+{
+    static const int64_t timeouts_ms[] = {10000, 1, 10000, 1000};
+    return timeouts_ms[run->seed % ARRAY_LENGTH(timeouts_ms)];
+}
+
+static void check_new_leader(struct simulation *run, const struct backup_report *report,
+                             const struct replica *leader, struct run_status *status)
+{
+    int64_t waited_ms = (sim_now_us(run->sim) - report->seen_us) / 1000;
+    const char *topic_id = UUID_TEXT(&leader->key.topic_id);
+    if (leader->epoch_start >= report->end_offset ||
+        exempt(EXEMPT_UNCONSULTED_STORE,
+               waited_ms * FASTEST_CLOCK_PERCENT / 100 >= store_recovery_timeout_ms(run)) ||
+        exempt(EXEMPT_OBJECT_REMOVED_BY_FAULT,
+               ARRAY_ANY(object, run->tiering->damage.objects, run->tiering->damage.count,
+                         strstr(object->key, topic_id) != NULL)) ||
+        exempt(EXEMPT_DISCARDED_BACKUP, strcmp(leader->topic, EXPIRING_TOPIC) == 0 &&
+                                            run->tiering->retention.was_disabled)) {
+        return;
+    }
+    report_violation(
+        status,
+        "avoidable loss: server %d leads %s-%d from offset %lld after %lld ms, but the "
+        "object store had the offsets below %lld",
+        leader->leader_id, leader->topic, leader->key.partition, (long long)leader->epoch_start,
+        (long long)waited_ms, (long long)report->end_offset);
+}
+
+void store_recovery_check(struct simulation *run, struct backup_reports *reports,
+                          const struct replica *replica, struct run_status *status)
+{
+    const struct image_partition *current = image_partition_of(
+        checker_committed_image(run->checker), &replica->key.topic_id, replica->key.partition);
+    if (replica->backup == NULL || current == NULL) {
+        return;
+    }
+    struct backup_report *report =
+        ARRAY_FIND(item, reports->items, reports->count,
+                   memcmp(&item->key, &replica->key, sizeof item->key) == 0);
+    if (report == NULL) {
+        report = MEM_PUSH(reports->items, reports->count, reports->capacity);
+        *report = (struct backup_report){.key = replica->key};
+    }
+    /* The other checkers judge a leader whose election claimed to be clean. */
+    if (replica->leading && replica->leader_epoch > report->leader_epoch) {
+        if (replica_metadata(replica)->clean_since_epoch > report->leader_epoch ||
+            replica_metadata(replica)->recovery == IMAGE_RECOVERING) {
+            check_new_leader(run, report, replica, status);
+        }
+        report->leader_epoch = replica->leader_epoch;
+        report->end_offset = -1;
+    }
+    if (current->leader_epoch == report->leader_epoch || current->leader < 0) {
+        report->seen_us = sim_now_us(run->sim);
+    }
+    if (replica->leading && replica->leader_epoch == current->leader_epoch) {
+        report->end_offset = replica_backup(replica).status.end_offset;
+    }
+}

@@ -1,0 +1,18 @@
+/* Checks that the object store counts as a replica: a new leader's log reaches the backed-up end
+ * that its predecessor reported before the election, unless it has waited for the store in vain. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+/* Start with a zeroed struct, and free its items. */
+struct backup_reports {
+    struct backup_report *items;
+    size_t count;
+    size_t capacity;
+};
+
+/* Returns the run's remote.backup.election.timeout.ms. */
+int64_t store_recovery_timeout_ms(const struct simulation *run);
+/* Call this regularly for every replica. A violation goes to `status`. */
+void store_recovery_check(struct simulation *run, struct backup_reports *reports,
+                          const struct replica *replica, struct run_status *status);
