@@ -316,7 +316,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
             const struct replica_log *log = &e->logs.logs[k];
             if (log->broker == row->after) {
                 end_offset = e->loads_copy ? e->better_copy->end_offset : log->end_offset;
-                elects_offline_log |= log->error == KAFKA_KAFKA_STORAGE_ERROR && !e->loads_copy;
+                elects_offline_log |= log->error == KAFKA_KAFKA_STORAGE_ERROR;
             } else if (log->end_offset < 0 && unread.count < ACTION_MAX_REPLICAS &&
                        !action_brokers_contain(unread, log->broker)) {
                 ids[unread.count++] = log->broker;
@@ -327,8 +327,8 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
              TEXT_COUNT(discarded), text_plural(discarded));
     text_add(out, "%s", count_loads(plan) > 0 ? ", and any that were not backed up" : "");
     if (elects_offline_log) {
-        text_add(out,
-                 ", and all in the new leader's offline log, whose disk may only be unmounted");
+        text_add(out, ", %s in the new leader's offline log, whose disk may only be unmounted",
+                 count_loads(plan) > 0 ? "such as those" : "and all");
     }
     if (unread.count > 0) {
         text_add(out, ", and any ");
