@@ -50,6 +50,7 @@ class Disaster(unittest.TestCase):
     def elect_uncleanly(self, old):
         """Broker 1 backs up records that broker 2 lacks, and broker 2 then writes others at their offsets."""
         topics = dict(DIVERGING)
+        old.run('cluster alter-config remote.backup.election.timeout.ms=0 --confirm cluster')  # Broker 2 would load them.
         for topic in topics:
             old.run('partition reassign %s-0 1,2' % topic)
         old.broker(2).stop()

@@ -9,7 +9,8 @@ enum { FASTEST_CLOCK_PERCENT = 112 };
 struct backup_report {
     struct replica_key key;
     int32_t leader_epoch;
-    int64_t end_offset; /* At most 0 if the leader has reported none. */
+    int64_t end_offset; /* 0 without a report that is still valid. */
+    int32_t last_epoch; /* Of the record before that offset. */
     int64_t seen_us;    /* No later leader had been elected by this time. */
 };
 
@@ -65,12 +66,17 @@ void store_recovery_check(struct simulation *run, struct backup_reports *reports
             check_new_leader(run, report, replica, status);
         }
         report->leader_epoch = replica->leader_epoch;
-        report->end_offset = -1;
+        if (replica->epoch_start < report->end_offset ||
+            log_epoch_at(replica->log, report->end_offset - 1) != report->last_epoch) {
+            report->end_offset = 0;
+        }
     }
     if (current->leader_epoch == report->leader_epoch || current->leader < 0) {
         report->seen_us = sim_now_us(run->sim);
     }
-    if (replica->leading && replica->leader_epoch == current->leader_epoch) {
-        report->end_offset = replica_backup(replica).status.end_offset;
+    int64_t end_offset = replica->leading ? replica_backup(replica).status.end_offset : -1;
+    if (replica->leader_epoch == current->leader_epoch && end_offset >= 0) {
+        report->end_offset = end_offset;
+        report->last_epoch = log_epoch_at(replica->log, end_offset - 1);
     }
 }
