@@ -456,7 +456,12 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
     FOR_EACH(r, m->restores, m->restore_count) {
         bool matches = fnmatch(pattern, r->topic, 0) == 0;
         found |= matches;
-        if (matches && (!r->is_done || r->borrowed_segments > 0)) {
+        /* A take-over that ends in the background after the preview must not change the plan. */
+        const struct action_plan *previewed = plan->previewed;
+        bool borrows = previewed == NULL ? !r->is_done || r->borrowed_segments > 0
+                                         : ARRAY_ANY(row, previewed->rows, previewed->row_count,
+                                                     strcmp(row->topic, r->topic) == 0);
+        if (matches && borrows) {
             struct action_row *row = action_resource_row(
                 plan, r->topic, NULL,
                 TEXT_FORMAT("copy its segments from the key prefix '%s'", r->key_prefix));
