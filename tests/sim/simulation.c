@@ -13,6 +13,7 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
+#include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/transactions.h"
@@ -348,6 +349,7 @@ static void make_actors(struct simulation *run)
         add(run, tiering_admin_new(run));
         add(run, tiering_producer_new(run));
         add(run, tiering_consumer_new(run));
+        add(run, operator_mistakes_new(run));
     }
     if (run->healing != NULL) {
         run->reassigns = true;

@@ -19,6 +19,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/support/replica_access.h"
 
 enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
@@ -44,7 +45,7 @@ struct known_segment {
     struct remote_log_segment_metadata_record record;
 };
 
-/* The highest log start offset of one incarnation of DELETED_TOPIC. */
+/* The highest log start offset of one incarnation of DELETED_TOPIC, or of a mishandled topic. */
 struct known_start {
     struct uuid topic_id;
     int64_t offset;
@@ -422,9 +423,10 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
     }
     const char *topic = replica_topic(replica);
     int32_t partition = replica_partition(replica);
-    int64_t offset = strcmp(topic, DELETED_TOPIC) == 0
-                         ? track_log_start(run->tiering->remote, replica)
-                         : retention_history_first_offset(run, topic, partition);
+    int64_t offset =
+        strcmp(topic, DELETED_TOPIC) == 0 || strstr(topic, MISTAKE_TOPIC_PREFIX) != NULL
+            ? track_log_start(run->tiering->remote, replica)
+            : retention_history_first_offset(run, topic, partition);
     if (log_local_start(log) == log_start(log)) {
         return -1;
     }

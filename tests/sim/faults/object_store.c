@@ -5,11 +5,12 @@
 #include "broker/server/server_internal.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/support/replica_access.h"
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
-enum { LATE_MAX_US = 20000000 };
+enum { LATE_MAX_US = 20000000, OUTAGE_MAX_US = 12000000 };
 enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 4500000, BROKER_PORT = 9092 };
 
 static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U << FAULT_RESET |
@@ -92,6 +93,27 @@ static void begin_fault(void *ctx)
     sim_at(run->sim, sim_now_us(run->sim) + random_below(run, FAULT_MAX_US), end_fault, run);
 }
 
+static void end_outage(void *ctx)
+{
+    struct simulation *run = ctx;
+    if (!run->tiering->store.outlasts_producers) {
+        sim_store_set_fault(run->sim, (struct sim_store_fault){0});
+    }
+}
+
+void faults_store_outage(struct simulation *run)
+{
+    if (run->tiering->store.outlasts_producers) {
+        return;
+    }
+    sim_note(run->sim, "the object store is unreachable");
+    sim_store_set_fault(
+        run->sim, (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .error = ERR_UNREACHABLE});
+    run->stats->tiering.store_faults++;
+    run->tiering->store.has_begun = true;
+    sim_at(run->sim, sim_now_us(run->sim) + random_below(run, OUTAGE_MAX_US), end_outage, run);
+}
+
 static void block_followers(const struct server *leader, int32_t port)
 {
     const struct simulation *run = leader->simulation;
@@ -125,8 +147,9 @@ static void isolate_leader(void *ctx)
 {
     struct simulation *run = ctx;
     int64_t now_us = sim_now_us(run->sim);
+    const char *name = random_chance(run, 65) ? UNCLEAN_TOPIC : MISTAKE_TOPIC_PREFIX "0";
     const struct image_topic *topic =
-        image_topic_by_name(checker_committed_image(run->checker), UNCLEAN_TOPIC);
+        image_topic_by_name(checker_committed_image(run->checker), name);
     int32_t id = topic != NULL ? topic->partitions[0]->leader : -1;
     if (run->recovering) {
         return;

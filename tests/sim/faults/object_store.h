@@ -13,6 +13,8 @@ struct store_faults {
  * also get unclean elections after copies, or lose disks. Returns the milliseconds that the fault
  * phase must last for that, or 0. */
 int64_t faults_store_begin(struct simulation *run);
+/* Makes the store unreachable for some seconds, or until its next fault. */
+void faults_store_outage(struct simulation *run);
 /* Call this when the server has stored or deleted an object. This may crash, isolate or pause the
  * server a moment later. */
 void faults_store_on_change(struct simulation *run, const struct server *server);

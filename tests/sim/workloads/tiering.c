@@ -103,8 +103,8 @@ void tiering_step(struct simulation *run)
     }
 }
 
-static void add_config(struct arena *arena, struct create_topics_request_topic *topic,
-                       const char *name, const char *value)
+void tiering_add_config(struct arena *arena, struct create_topics_request_topic *topic,
+                        const char *name, const char *value)
 {
     size_t count = (size_t)topic->configs.count;
     struct create_topics_request_config *items = arena_array(arena, count + 1, sizeof *items);
@@ -120,7 +120,7 @@ static void add_config(struct arena *arena, struct create_topics_request_topic *
 static void add_number(struct arena *arena, struct create_topics_request_topic *topic,
                        const char *name, int64_t value)
 {
-    add_config(arena, topic, name, arena_printf(arena, "%lld", (long long)value));
+    tiering_add_config(arena, topic, name, arena_printf(arena, "%lld", (long long)value));
 }
 
 static void add_local_retention(struct simulation *run, struct arena *arena,
@@ -148,7 +148,7 @@ void tiering_add_configs(struct simulation *run, struct arena *arena,
         return;
     }
     if (wire_str_is(topic->name, UNCLEAN_TOPIC) || random_chance(run, 75)) {
-        add_config(arena, topic, "remote.storage.enable", "true");
+        tiering_add_config(arena, topic, "remote.storage.enable", "true");
     }
     if (random_chance(run, 15)) {
         add_number(arena, topic, "remote.copy.lag.ms", -1);
@@ -196,8 +196,8 @@ static void create_topic(struct tiering_admin *admin, const char *name)
     topic->name = wire_str(name);
     topic->num_partitions = strcmp(name, EXPIRING_TOPIC) == 0 ? EXPIRING_PARTITIONS : 1;
     topic->replication_factor = (int16_t)run->replicas;
-    add_config(arena, topic, "remote.storage.enable", "true");
-    add_config(arena, topic, "compression.type", "producer");
+    tiering_add_config(arena, topic, "remote.storage.enable", "true");
+    tiering_add_config(arena, topic, "compression.type", "producer");
     add_number(arena, topic, "index.interval.bytes", 2 * EXPIRING_BATCH_BYTES);
     add_number(arena, topic, "internal.segment.bytes",
                EXPIRING_BATCH_BYTES * (2 + random_below(run, 8)));
@@ -225,18 +225,19 @@ static void change_topic(struct tiering_admin *admin, const char *name, enum tie
         call_new(admin->actor.client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, on_response, admin);
     struct arena *arena = &call->arena;
     struct create_topics_request_topic wanted = {0};
-    add_config(arena, &wanted, "remote.storage.enable", change == DISABLE ? "false" : "true");
+    tiering_add_config(arena, &wanted, "remote.storage.enable",
+                       change == DISABLE ? "false" : "true");
     if (change == DISABLE) {
-        add_config(arena, &wanted, "remote.log.delete.on.disable", "true");
+        tiering_add_config(arena, &wanted, "remote.log.delete.on.disable", "true");
     }
-    add_config(arena, &wanted, "remote.log.copy.disable",
-               change == DISABLE_COPYING ? "true" : "false");
+    tiering_add_config(arena, &wanted, "remote.log.copy.disable",
+                       change == DISABLE_COPYING ? "true" : "false");
     if (change == RESUME_COPYING) {
         add_local_retention(admin->actor.simulation, arena, &wanted);
     } else if (change == DISABLE_COPYING) {
         if (admin->actor.simulation->disaster != NULL) {
             add_number(arena, &wanted, BACKUP_TARGET, -1);
-            add_config(arena, &wanted, "remote.log.delete.on.disable", "true");
+            tiering_add_config(arena, &wanted, "remote.log.delete.on.disable", "true");
         }
         add_number(arena, &wanted, "local.retention.ms", -2);
         add_number(arena, &wanted, "local.retention.bytes", -2);

@@ -33,6 +33,9 @@ void tiering_step(struct simulation *run);
  * without remote.storage.enable, and get it later. */
 void tiering_add_configs(struct simulation *run, struct arena *arena,
                          struct create_topics_request_topic *topic);
+/* Adds one config, and borrows both strings. */
+void tiering_add_config(struct arena *arena, struct create_topics_request_topic *topic,
+                        const char *name, const char *value);
 /* Adds remote.backup.target.ms to most topics of a run with a disaster. */
 void tiering_add_backup_target(struct simulation *run, struct arena *arena,
                                struct create_topics_request_topic *topic);

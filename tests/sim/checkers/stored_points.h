@@ -1,0 +1,61 @@
+/* Reads the recovery points of a partition, and their records, from the bucket. Only the decoding
+ * of an object is shared with the product. A segment counts as intact until a broker deletes one of
+ * its objects, because faults/object_damage.c has its own checks. */
+#pragma once
+
+#include "broker/tier/format/backup_objects.h"
+#include "tests/sim/env/sim_object_store.h"
+
+/* The offset and `hash` identify a record. */
+struct stored_record {
+    int64_t offset;
+    uint32_t hash;
+    uint32_t key_hash;
+    int32_t epoch;
+    bool has_key;
+    bool is_borrowed;
+};
+
+/* The segments that the bucket has had, by id. Start with a zeroed struct. */
+struct stored_segments {
+    struct stored_segment *items;
+    size_t count;
+    size_t capacity;
+};
+
+struct stored_point {
+    int64_t time_ms;
+    int64_t start_offset;
+    int64_t end_offset;
+    const struct stored_record *records; /* By offset. */
+    size_t record_count;
+    int64_t missing_offset; /* The first one that no complete segment supplies, or -1. */
+    bool has_borrowed_segments;
+    bool precedes_loss; /* The product has marked the point as the last one before a loss. */
+};
+
+struct stored_points {
+    int64_t epoch; /* That of the newest description, or -1 if there is none. */
+    struct backup_partition description;
+    struct stored_point *items; /* The first is the newest. */
+    size_t count;
+    size_t capacity;
+    struct uuid *segment_ids; /* Those that a point needs, with repetitions. */
+    size_t segment_count;
+    size_t segment_capacity;
+    const char *missing_archive; /* The key of an archive that is named and absent, or NULL. */
+    const char *unnamed_archive; /* The key of one that is present and not named, or NULL. */
+    struct arena arena;
+};
+
+/* Call this when an object has been stored or deleted. Returns false unless it is a segment's. */
+bool stored_segments_on_object(struct stored_segments *segments, struct sim *sim,
+                               enum sim_store_op op, const char *key);
+void stored_segments_free(struct stored_segments *segments);
+
+/* Reads the points of the descriptions in `folder`. The caller frees the result. */
+struct stored_points stored_points_read(struct sim *sim, const struct stored_segments *segments,
+                                        const char *folder);
+void stored_points_free(struct stored_points *points);
+/* Returns the point's record at the offset, or NULL. */
+const struct stored_record *stored_point_find(const struct stored_point *point, int64_t offset);

@@ -1,0 +1,268 @@
+/* Writes to one topic at a time, and mishandles it. After a deletion, the operator creates the next
+ * topic or restores it from the deleted one. No request is retried. */
+#include "tests/sim/workloads/operator_mistakes.h"
+
+#include "broker/metadata/restores.h"
+#include "broker/server/server_internal.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/produce.h"
+#include "common/wire/messages/restore_topic.h"
+#include "tests/sim/workloads/disaster.h"
+
+enum { THINK_MS = 200, TIMEOUT_MS = TIERING_REQUEST_TIMEOUT_MS, MISTAKE_PERCENT = 12 };
+enum { TOPIC_COUNT_MAX = 3, REPEATED_KEYS = 3, UNCLEAN_ELECTION = 1 };
+
+struct mistaken_operator {
+    struct actor actor;
+    int in_flight;
+    int topic_number;
+    char topic[24];
+    struct uuid topic_ids[TOPIC_COUNT_MAX]; /* Each is zero until the topic has been seen. */
+    bool has_keyless_records;
+    int sent_count;
+    int64_t acked_end;
+};
+
+static void on_response(struct call *call, const struct client_result *result)
+{
+    struct mistaken_operator *self = call->ctx;
+    self->in_flight--;
+    if (call->request.api_key != WIRE_PRODUCE) {
+        return; /* The next step reads the outcome from the committed metadata. */
+    }
+    const struct produce_response *response = result->response;
+    const struct produce_response_partition_response *in =
+        result->error == ERR_NONE ? response->responses.items->partition_responses.items : NULL;
+    if (in != NULL && in->error_code == KAFKA_NONE) {
+        self->acked_end = in->base_offset + 1;
+    } else {
+        sim_client_refresh_metadata(self->actor.client);
+    }
+}
+
+static struct call *begin(struct mistaken_operator *self, int16_t api_key, int16_t version)
+{
+    self->in_flight++;
+    return call_new(self->actor.client, api_key, version, on_response, self);
+}
+
+static void create_topic(struct mistaken_operator *self)
+{
+    struct simulation *run = self->actor.simulation;
+    struct call *call = begin(self, WIRE_CREATE_TOPICS, 7);
+    struct arena *arena = &call->arena;
+    struct create_topics_request *body = call->body;
+    struct create_topics_request_topic *topic = ITEMS_NEW(arena, body->topics, 1);
+    body->timeout_ms = TIMEOUT_MS;
+    topic->name = wire_str(self->topic);
+    topic->num_partitions = 1;
+    topic->replication_factor = (int16_t)run->replicas;
+    /* A leader without followers then commits and backs up records that they lack. */
+    tiering_add_config(arena, topic, "min.insync.replicas", "1");
+    tiering_add_config(arena, topic, "min.cleanable.dirty.ratio", "0.05");
+    tiering_add_config(arena, topic, BACKUP_TARGET, random_chance(run, 50) ? "600" : "1500");
+    if (random_chance(run, 40)) {
+        tiering_add_config(arena, topic, "remote.storage.enable", "true");
+        tiering_add_config(arena, topic, "local.retention.ms", "300");
+    }
+    call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+/* Compaction supersedes the values of the repeated keys, and drops the records without a key. */
+static void produce(struct mistaken_operator *self, int32_t leader)
+{
+    struct simulation *run = self->actor.simulation;
+    int value = REPEATED_KEYS + self->sent_count++;
+    int key = random_chance(run, 50) ? value : value % REPEATED_KEYS;
+    struct wire_bytes key_bytes = {(const uint8_t *)&key, sizeof key};
+    if (self->has_keyless_records && random_chance(run, 20)) {
+        key_bytes = (struct wire_bytes){NULL, -1};
+    }
+    struct batch_builder builder;
+    LOCAL_BYTES(batch);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(self->actor.env), key_bytes,
+                      (struct wire_bytes){(const uint8_t *)&value, sizeof value}, NULL, 0);
+    enum err error = batch_build(&builder, &batch, NULL);
+    ASSERT(error == ERR_NONE);
+    batch_builder_free(&builder);
+    struct call *call = begin(self, WIRE_PRODUCE, 12);
+    struct produce_request *body = call->body;
+    body->acks = 1;
+    body->timeout_ms = TIMEOUT_MS / 4;
+    ITEMS_NEW(&call->arena, body->topic_data, 1)->name = wire_str(self->topic);
+    ITEMS_NEW(&call->arena, body->topic_data.items->partition_data, 1)->records =
+        (struct wire_records){.data = arena_dup(&call->arena, batch.data, batch.size),
+                              .size = (int32_t)batch.size};
+    call_send(call, cluster_broker(leader), TIMEOUT_MS / 2, 0);
+}
+
+/* The controller refuses to compact a tiered topic. */
+static void change_config(struct mistaken_operator *self)
+{
+    static const char *const changes[][2] = {
+        {"retention.ms", "700"},       {"retention.ms", "-1"},
+        {"retention.bytes", "300"},    {"retention.bytes", "-1"},
+        {"cleanup.policy", "compact"}, {"cleanup.policy", "compact,delete"},
+        {"cleanup.policy", "delete"}};
+    struct simulation *run = self->actor.simulation;
+    const char *const *change = changes[random_below(run, ARRAY_LENGTH(changes))];
+    struct call *call = begin(self, WIRE_INCREMENTAL_ALTER_CONFIGS, 1);
+    struct incremental_alter_configs_request *body = call->body;
+    struct incremental_alter_configs_request_resource *resource =
+        ITEMS_NEW(&call->arena, body->resources, 1);
+    resource->resource_type = IMAGE_RESOURCE_TOPIC;
+    resource->resource_name = wire_str(self->topic);
+    ITEMS_NEW(&call->arena, resource->configs, 1)->name = wire_str(change[0]);
+    resource->configs.items->value = wire_str(change[1]);
+    sim_note(run->sim, "the operator sets %s=%s for %s", change[0], change[1], self->topic);
+    call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+static void delete_records(struct mistaken_operator *self, int32_t leader)
+{
+    struct simulation *run = self->actor.simulation;
+    struct call *call = begin(self, WIRE_DELETE_RECORDS, 2);
+    struct delete_records_request *body = call->body;
+    int64_t offset = random_chance(run, 40) ? -1 : random_below(run, self->acked_end + 1);
+    body->timeout_ms = TIMEOUT_MS / 4;
+    ITEMS_NEW(&call->arena, body->topics, 1)->name = wire_str(self->topic);
+    ITEMS_NEW(&call->arena, body->topics.items->partitions, 1)->offset = offset;
+    sim_note(run->sim, "the operator truncates %s at offset %" PRId64, self->topic, offset);
+    call_send(call, cluster_broker(leader), TIMEOUT_MS / 2, 0);
+}
+
+static void delete_topic(struct mistaken_operator *self, const char *name)
+{
+    struct call *call = begin(self, WIRE_DELETE_TOPICS, 5);
+    struct delete_topics_request *body = call->body;
+    body->timeout_ms = TIMEOUT_MS;
+    *ITEMS_NEW(&call->arena, body->topic_names, 1) = wire_str(arena_strdup(&call->arena, name));
+    sim_note(self->actor.simulation->sim, "the operator deletes %s", name);
+    call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+static void elect_uncleanly(struct mistaken_operator *self)
+{
+    struct call *call = begin(self, WIRE_ELECT_LEADERS, 2);
+    struct elect_leaders_request *body = call->body;
+    body->election_type = UNCLEAN_ELECTION;
+    body->timeout_ms = TIMEOUT_MS;
+    ITEMS_NEW(&call->arena, body->topic_partitions, 1)->topic = wire_str(self->topic);
+    *ALLOC_ITEMS(&call->arena, body->topic_partitions.items->partitions, 1) = 0;
+    call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+/* Leaves only empty replicas, apart from those of brokers that are down. */
+static void remove_directories(void *ctx)
+{
+    const struct mistaken_operator *self = ctx;
+    struct simulation *run = self->actor.simulation;
+    if (run->recovering || faults_is_protected(run, NULL)) {
+        return;
+    }
+    sim_note(run->sim, "the operator removes the directories of %s", self->topic);
+    FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
+        const struct replica *replica = server_find_replica(server, self->topic, 0);
+        if (replica != NULL) {
+            char path[64];
+            snprintf(path, sizeof path, "%s/%s-0", server_replica_dir(server, replica),
+                     self->topic);
+            count_fault(run, FAULT_KILL);
+            server_crash(server, SIM_KILL);
+            sim_disk_remove(server->node, path);
+        }
+    }
+    if (random_chance(run, 40)) {
+        faults_store_outage(run);
+    }
+}
+
+static void make_mistake(struct mistaken_operator *self, int32_t leader)
+{
+    struct simulation *run = self->actor.simulation;
+    int64_t what = random_below(run, 100);
+    if (what < 50) {
+        change_config(self);
+    } else if (what < 70) {
+        delete_records(self, leader);
+    } else if (what < 80) {
+        delete_topic(self, self->topic);
+    } else if (what < 95 && (run->fault_kinds & (1U << FAULT_KILL))) {
+        sim_at(run->sim, sim_now_us(run->sim), remove_directories, self);
+    }
+}
+
+static void select_topic(struct mistaken_operator *self, int number)
+{
+    self->topic_number = number;
+    self->acked_end = 0;
+    snprintf(self->topic, sizeof self->topic, MISTAKE_TOPIC_PREFIX "%d", number);
+}
+
+static void replace_topic(struct mistaken_operator *self)
+{
+    if (uuid_is_zero(&self->topic_ids[self->topic_number])) {
+        create_topic(self);
+    } else if (self->topic_number + 1 < TOPIC_COUNT_MAX) {
+        select_topic(self, self->topic_number + 1);
+    }
+}
+
+static void step(struct actor *actor)
+{
+    struct mistaken_operator *self = CONTAINER_OF(actor, struct mistaken_operator, actor);
+    struct simulation *run = actor->simulation;
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), self->topic);
+    actor_within(actor, THINK_MS);
+    if (self->in_flight > 0 || (run->recovering && topic == NULL)) {
+        return;
+    }
+    if (topic == NULL) {
+        replace_topic(self);
+        return;
+    }
+    self->topic_ids[self->topic_number] = topic->id;
+    if (topic->partitions[0]->leader < 0) {
+        elect_uncleanly(self);
+        return;
+    }
+    int32_t leader = run->recovering ? -1 : txn_leader(actor, self->topic, 0);
+    if (leader >= 0 && self->acked_end > REPEATED_KEYS && random_chance(run, MISTAKE_PERCENT)) {
+        make_mistake(self, leader);
+    } else if (leader >= 0) {
+        produce(self, leader);
+    }
+}
+
+static bool finished(struct actor *actor)
+{
+    return CONTAINER_OF(actor, struct mistaken_operator, actor)->in_flight == 0;
+}
+
+static void describe(struct actor *actor, char *out, size_t size)
+{
+    snprintf(out, size, "a request for %s is in flight",
+             CONTAINER_OF(actor, struct mistaken_operator, actor)->topic);
+}
+
+static void operator_mistakes_free(struct actor *actor)
+{
+    actor_fini(actor);
+    mem_free(CONTAINER_OF(actor, struct mistaken_operator, actor));
+}
+
+struct actor *operator_mistakes_new(struct simulation *run)
+{
+    static const struct actor_ops ops = {
+        .step = step, .finished = finished, .describe = describe, .free = operator_mistakes_free};
+    struct mistaken_operator *self = mem_zalloc(sizeof *self);
+    self->has_keyless_records = random_chance(run, 50);
+    select_topic(self, 0);
+    actor_init(&self->actor, &ops, run, "mistakes");
+    return &self->actor;
+}

@@ -1,0 +1,10 @@
+/* An operator who makes the mistakes that a backup exists for, on topics with a backup target.
+ * checkers/recovery_points.c judges the results. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+/* The topics' names are this prefix and a number, which starts at 0. */
+#define MISTAKE_TOPIC_PREFIX "mishandled-"
+
+struct actor *operator_mistakes_new(struct simulation *run);
