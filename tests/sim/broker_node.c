@@ -239,7 +239,6 @@ static void set_tiering(struct server *server)
         set_number(server, "remote.log.manager.copy.max.bytes.per.second",
                    50000 + random_below(run, 200000));
     }
-    set_number(server, "remote.backup.target.min.ms", 100);
     set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
     set_number(server, "remote.log.scrubber.interval.ms", 20 + random_below(run, 80));
     set_number(server, "remote.log.scrubber.read.max.bytes.per.day",
@@ -258,6 +257,8 @@ static void set_backups(struct server *server)
 {
     const struct simulation *run = server->simulation;
     set_number(server, "remote.backup.election.timeout.ms", store_recovery_timeout_ms(run));
+    set_number(server, "remote.backup.history.ms", run->tiering->history_ms);
+    set_number(server, "remote.backup.target.min.ms", 100);
     if (run->disaster != NULL) {
         set(server, "rsm.config.key.prefix", disaster_key_prefix(run));
         set_number(server, "remote.backup.interval.ms", run->disaster->interval_ms);

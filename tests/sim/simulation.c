@@ -281,6 +281,7 @@ static void add_restore_actors(struct simulation *run)
     }
     add(run, restore_producer_new(run));
     add(run, tiering_admin_new(run));
+    add(run, backup_purger_new(run));
     if (run->server_count > 1) {
         add(run, offline_partitions_new(run));
     }
@@ -347,6 +348,7 @@ static void make_actors(struct simulation *run)
     }
     if (run->tiering != NULL) {
         add(run, tiering_admin_new(run));
+        add(run, backup_purger_new(run));
         add(run, tiering_producer_new(run));
         add(run, tiering_consumer_new(run));
         add(run, operator_mistakes_new(run));

@@ -74,6 +74,10 @@ struct tiering_stats {
     uint64_t late_requests;
     uint64_t damaged_objects;
     uint64_t restored_objects; /* Those of them whose records had no other copy. */
+    uint64_t reported_records; /* Records that were reported as backed up. */
+    uint64_t replaced_records; /* Those of them that were then deleted from their log. */
+    uint64_t lost_records;     /* Those that a leader then lacked. */
+    uint64_t purges;
 };
 
 /* The situations that the self-healing scenario has reached. */

@@ -198,17 +198,28 @@ struct version_search {
     void *description;
 };
 
+struct backup_header backup_history_decode(const struct bytes *content,
+                                           const struct wire_message *type, void *out,
+                                           struct arena *arena)
+{
+    struct backup_header header;
+    struct slice copy = {.data = arena_dup(arena, content->data, content->size),
+                         .size = content->size};
+    enum err error = backup_decode(copy, type, &header, out, arena);
+    ASSERT(error == ERR_NONE);
+    return header;
+}
+
 static void consider_version(void *ctx, const char *key, struct bytes *content)
 {
     struct version_search *search = ctx;
-    struct backup_header header;
+    if (backup_version_epoch(strrchr(key, '/') + 1) < 0) {
+        return;
+    }
     size_t size = wire_message_size(search->type);
     void *description = arena_alloc(search->arena, size);
-    struct slice copy = {.data = arena_dup(search->arena, content->data, content->size),
-                         .size = content->size};
-    enum err error = backup_decode(copy, search->type, &header, description, search->arena);
-    ASSERT(error == ERR_NONE);
-    (void)key;
+    struct backup_header header =
+        backup_history_decode(content, search->type, description, search->arena);
     int order = header.epoch != search->newest.epoch
                     ? COMPARE(header.epoch, search->newest.epoch)
                     : COMPARE(header.slot / 2, search->newest.slot / 2);
@@ -218,20 +229,32 @@ static void consider_version(void *ctx, const char *key, struct bytes *content)
     }
 }
 
-static bool read_newest(struct simulation *run, struct backup_location location,
-                        const struct wire_message *type, void *out, struct arena *arena)
+bool backup_history_read(struct sim *sim, const char *folder, const struct wire_message *type,
+                         void *out, struct arena *arena)
 {
     struct version_search search = {type, arena, {.epoch = -1}, out};
     memset(out, 0, wire_message_size(type));
-    sim_store_walk_prefix(run->sim, backup_folder(&location, BACKUP_OF_DESCRIPTION, arena),
-                          consider_version, &search);
+    sim_store_walk_prefix(sim, folder, consider_version, &search);
     return search.newest.epoch >= 0;
+}
+
+static bool read_newest(struct simulation *run, struct backup_location location,
+                        const struct wire_message *type, void *out, struct arena *arena)
+{
+    return backup_history_read(run->sim, backup_folder(&location, BACKUP_OF_DESCRIPTION, arena),
+                               type, out, arena);
 }
 
 bool backup_history_describe(struct simulation *run, const struct known_topic *topic, int32_t index,
                              struct backup_partition *out, struct arena *arena)
 {
-    return read_newest(run, locate(run, topic->id, index), &wire_backup_partition, out, arena);
+    bool exists =
+        read_newest(run, locate(run, topic->id, index), &wire_backup_partition, out, arena);
+    while (out->segments.count > 0 && out->segments.items->valid_end <= out->log_start_offset) {
+        out->segments.items++;
+        out->segments.count--;
+    }
+    return exists;
 }
 
 const char *backup_history_segment_key(struct simulation *run, const struct known_topic *topic,

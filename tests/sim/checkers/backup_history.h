@@ -85,7 +85,14 @@ void backup_history_on_listing(struct simulation *run, const struct sim_node *no
 bool backup_history_is_settled(struct simulation *run, struct err_text *why);
 
 bool backup_history_has_target(const struct simulation *run, const char *topic);
-/* Decodes the partition's newest description into `arena`. Zeroes `out` if there is none. */
+/* Decodes an intact object into `arena`, and returns its header. */
+struct backup_header backup_history_decode(const struct bytes *content,
+                                           const struct wire_message *type, void *out,
+                                           struct arena *arena);
+/* Decodes the folder's newest description into `arena`. Zeroes `out` if there is none. */
+bool backup_history_read(struct sim *sim, const char *folder, const struct wire_message *type,
+                         void *out, struct arena *arena);
+/* Decodes the partition's newest recovery point into `arena`. Zeroes `out` if there is none. */
 bool backup_history_describe(struct simulation *run, const struct known_topic *topic, int32_t index,
                              struct backup_partition *out, struct arena *arena);
 /* Returns the key of a segment's records, or NULL if the store lacks one of its objects. */

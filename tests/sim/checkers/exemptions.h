@@ -175,10 +175,16 @@
       "Clusters with one prefix share the ownership marker and the keys that test the store.")     \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
+    X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
+    X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
+    X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
+    X(BORROWED_HISTORY, SKIPPED, "Earlier recovery points do not protect borrowed segments.")      \
+    X(EMPTY_DESCRIPTION, EXCUSED,                                                                  \
+      "Brokers may not find a deleted topic's description if it has no segment.")                  \
     X(OVERTAKEN_DESCRIPTION, EXCUSED,                                                              \
       "A new writer cannot take over what its predecessor stores between its read and its write.") \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
-      "An unclean election may discard records that were reported as backed up.")                  \
+      "After an unclean election, only an earlier recovery point may have reported records.")      \
     X(OBJECT_REMOVED_BY_FAULT, EXCUSED, "A backup may name an object that a fault has removed.")   \
     X(EXPOSURE_OF_RESTORE_MARKER, SKIPPED,                                                         \
       "A transaction marker that a restore wrote counts only from when this process had it.")      \

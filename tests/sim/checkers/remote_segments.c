@@ -32,7 +32,8 @@ static const char *const state_names[] = {"COPY_SEGMENT_STARTED", "COPY_SEGMENT_
 
 struct known_segment {
     struct uuid id;
-    int state; /* An enum remote_segment_state, or UNANNOUNCED. */
+    struct uuid topic_id; /* A borrowed segment has the id of its source. */
+    int state;            /* An enum remote_segment_state, or UNANNOUNCED. */
     bool was_finished;
     bool is_borrowed;
     bool was_diverged;     /* A replica has had other records at some of its offsets. */
@@ -83,15 +84,17 @@ void remote_history_free(struct remote_history *history, struct run_stats *stats
     mem_free(history);
 }
 
-static struct known_segment *find_or_add(struct remote_history *history, const struct uuid *id)
+static struct known_segment *find_or_add(struct remote_history *history,
+                                         const struct uuid *topic_id, const struct uuid *id)
 {
     for (size_t i = history->count; i-- > 0;) {
-        if (uuid_equal(&history->segments[i].id, id)) {
+        if (uuid_equal(&history->segments[i].id, id) &&
+            uuid_equal(&history->segments[i].topic_id, topic_id)) {
             return &history->segments[i];
         }
     }
     struct known_segment *segment = MEM_PUSH(history->segments, history->count, history->capacity);
-    *segment = (struct known_segment){.id = *id, .state = UNANNOUNCED};
+    *segment = (struct known_segment){.id = *id, .topic_id = *topic_id, .state = UNANNOUNCED};
     return segment;
 }
 
@@ -146,8 +149,11 @@ static enum err replay_record(struct simulation *run, struct wire_bytes value)
     if (error != ERR_NONE) {
         return error;
     }
-    struct known_segment *segment = find_or_add(history, adds ? &add.remote_log_segment_id.id
-                                                              : &update.remote_log_segment_id.id);
+    struct known_segment *segment =
+        find_or_add(history,
+                    adds ? &add.remote_log_segment_id.topic_id_partition.id
+                         : &update.remote_log_segment_id.topic_id_partition.id,
+                    adds ? &add.remote_log_segment_id.id : &update.remote_log_segment_id.id);
     if (adds) {
         segment->record = add;
         segment->is_borrowed = disaster_borrowed_key(run, add.custom_metadata) != NULL;
@@ -175,22 +181,49 @@ void remote_history_on_metadata(struct simulation *run, const uint8_t *data,
     }
 }
 
-/* A key is TOPIC-TOPICID/PARTITION/OFFSET-SEGMENTID.SUFFIX. Returns its segment and sets *object to
- * its bit, or returns NULL for another key. */
+static bool parse_id_before(const char *key, const char *end, struct uuid *id)
+{
+    char text[UUID_TEXT_BYTES] = "";
+    if (end - key >= UUID_TEXT_BYTES) {
+        memcpy(text, end - (UUID_TEXT_BYTES - 1), UUID_TEXT_BYTES - 1);
+    }
+    return uuid_parse(text, id);
+}
+
+/* No topic has more than ten partitions. */
+bool remote_history_parse_folder(const char *key, struct uuid *topic_id, int32_t *partition)
+{
+    const char *name = strrchr(key, '/');
+    if (name == NULL || name - key < 2 || name[-2] != '/') {
+        return false;
+    }
+    *partition = name[-1] - '0';
+    return parse_id_before(key, name - 2, topic_id);
+}
+
+bool remote_history_parse_key(const char *key, struct segment_key *out)
+{
+    const char *suffix = strrchr(key, '.');
+    for (int i = 0; i < OBJECTS && suffix != NULL; i++) {
+        if (strcmp(suffix, suffixes[i]) == 0) {
+            out->object = 1U << i;
+            return parse_id_before(key, suffix, &out->id) &&
+                   remote_history_parse_folder(key, &out->topic_id, &out->partition);
+        }
+    }
+    return false;
+}
+
+/* Returns the key's segment and sets *object to its bit, or returns NULL for another key. */
 static struct known_segment *segment_of_key(struct remote_history *history, const char *key,
                                             unsigned *object)
 {
-    const char *suffix = strrchr(key, '.');
-    char text[UUID_TEXT_BYTES] = "";
-    struct uuid id;
-    for (int i = 0; i < OBJECTS && suffix != NULL && suffix - key >= UUID_TEXT_BYTES; i++) {
-        memcpy(text, suffix - (UUID_TEXT_BYTES - 1), UUID_TEXT_BYTES - 1);
-        if (strcmp(suffix, suffixes[i]) == 0 && uuid_parse(text, &id)) {
-            *object = 1U << i;
-            return find_or_add(history, &id);
-        }
+    struct segment_key parts;
+    if (!remote_history_parse_key(key, &parts)) {
+        return NULL;
     }
-    return NULL;
+    *object = parts.object;
+    return find_or_add(history, &parts.topic_id, &parts.id);
 }
 
 /* The checkers ignore high watermarks while a restore is pending, and replicas may crash and forget
@@ -655,24 +688,6 @@ static bool has_expired(const struct simulation *run, const struct known_segment
                     later_bytes <= config->retention_bytes + uncounted_bytes));
 }
 
-/* Returns true if the description of an untiered topic's backup names the segment. */
-static bool is_needed_copy(struct simulation *run, const struct known_segment *segment,
-                           const struct image_topic *topic)
-{
-    if (!backup_history_has_target(run, topic->name)) {
-        return false;
-    }
-    struct arena arena = {0};
-    struct backup_partition stored;
-    (void)backup_history_describe(
-        run, &(struct known_topic){.id = topic->id},
-        segment->record.remote_log_segment_id.topic_id_partition.partition, &stored, &arena);
-    bool is_named = ARRAY_ANY(item, stored.segments.items, stored.segments.count,
-                              uuid_equal(&item->id, &segment->id));
-    arena_free(&arena);
-    return is_named;
-}
-
 /* Returns why the segment should not exist any more, or NULL if it is needed. */
 static const char *reason_to_delete(struct simulation *run, const struct known_segment *segment)
 {
@@ -698,7 +713,9 @@ static const char *reason_to_delete(struct simulation *run, const struct known_s
     bool may_finish =
         segment->state == REMOTE_COPY_STARTED && backup_history_has_target(run, topic->name);
     if (!log_configuration(log)->tiered && !may_finish) {
-        return is_needed_copy(run, segment, topic) ? NULL : "belongs to a topic that is not tiered";
+        bool is_needed = backup_history_has_target(run, topic->name) &&
+                         recovery_points_name_segment(run, &segment->id);
+        return is_needed ? NULL : "belongs to a topic that is not tiered";
     }
     /* As in Kafka, records that an unclean election discarded stay until retention passes them. */
     if (record->end_offset < log_start(log)) {

@@ -13,6 +13,19 @@
 #include "tests/sim/env/sim_object_store.h"
 #include "tests/sim/simulation.h"
 
+/* The parts of the key TOPIC-TOPICID/PARTITION/OFFSET-SEGMENTID.SUFFIX. */
+struct segment_key {
+    struct uuid topic_id;
+    int32_t partition;
+    struct uuid id;
+    unsigned object; /* 1 for the records, 2 for the indexes, and 4 for the manifest. */
+};
+
+/* Returns false if the key is not that of a segment's object. */
+bool remote_history_parse_key(const char *key, struct segment_key *out);
+/* Returns false if the key does not end in TOPICID/PARTITION/NAME. */
+bool remote_history_parse_folder(const char *key, struct uuid *topic_id, int32_t *partition);
+
 struct remote_history *remote_history_new(void);
 /* Adds the run's segments to its statistics, and frees the history. */
 void remote_history_free(struct remote_history *history, struct run_stats *stats);

@@ -13,7 +13,6 @@ struct stored_record {
     uint32_t key_hash;
     int32_t epoch;
     bool has_key;
-    bool is_borrowed;
 };
 
 /* The segments that the bucket has had, by id. Start with a zeroed struct. */
@@ -31,25 +30,22 @@ struct stored_point {
     size_t record_count;
     int64_t missing_offset; /* The first one that no complete segment supplies, or -1. */
     bool has_borrowed_segments;
-    bool precedes_loss; /* The product has marked the point as the last one before a loss. */
 };
 
 struct stored_points {
-    int64_t epoch; /* That of the newest description, or -1 if there is none. */
-    struct backup_partition description;
-    struct stored_point *items; /* The first is the newest. */
+    struct backup_partition description; /* The newest, or zeroed. */
+    struct stored_point *items;          /* The first is the newest. */
     size_t count;
     size_t capacity;
     struct uuid *segment_ids; /* Those that a point needs, with repetitions. */
     size_t segment_count;
     size_t segment_capacity;
     const char *missing_archive; /* The key of an archive that is named and absent, or NULL. */
-    const char *unnamed_archive; /* The key of one that is present and not named, or NULL. */
     struct arena arena;
 };
 
-/* Call this when an object has been stored or deleted. Returns false unless it is a segment's. */
-bool stored_segments_on_object(struct stored_segments *segments, struct sim *sim,
+/* Call this when an object has been stored or deleted. Ignores all but those of segments. */
+void stored_segments_on_object(struct stored_segments *segments, struct sim *sim,
                                enum sim_store_op op, const char *key);
 void stored_segments_free(struct stored_segments *segments);
 

@@ -31,6 +31,7 @@ void disaster_begin(struct simulation *run)
     }
     FOR_EACH(object, disaster->objects, disaster->object_count) {
         sim_store_put(run->sim, object->key, object->content.data, object->content.size);
+        recovery_points_on_source_object(run, object->key);
     }
     if (disaster->generation > 0) {
         if (random_chance(run, 50)) {

@@ -29,6 +29,7 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
     if (run->disaster != NULL) {
         disaster_on_object(run, op, key, node);
     }
+    recovery_points_on_object(run, op, key, node == NULL);
     if (node == NULL) {
         run->stats->tiering.late_requests++;
         remote_history_on_object(run, NULL, op, key);
@@ -53,11 +54,25 @@ static void on_store_listing(void *ctx, struct sim_node *node, const char *folde
     }
 }
 
+/* Only the week is long enough to be checked after a clock has jumped by minutes. */
+static int64_t choose_history_ms(struct simulation *run)
+{
+    enum { WEEK_MS = 7 * 86400000 };
+    int64_t what = random_below(run, 100);
+    if (what < 45) {
+        return what < 20 ? 0 : WEEK_MS;
+    }
+    return 1000 + random_below(run, what < 90 ? 7000 : 29000);
+}
+
 struct tiering *tiering_new(struct simulation *run)
 {
     struct tiering *tiering = mem_zalloc(sizeof *tiering);
     struct retention_history *retention = &tiering->retention;
     tiering->remote = remote_history_new();
+    tiering->points = recovery_points_new();
+    tiering->history_ms = choose_history_ms(run);
+    sim_note(run->sim, "remote.backup.history.ms is %lld", (long long)tiering->history_ms);
     retention->retention_ms =
         random_chance(run, 40) ? LOCAL_RETENTION_MAX_MS + random_below(run, 4000) : -1;
     retention->retention_bytes =
@@ -83,6 +98,7 @@ void tiering_free(struct simulation *run)
         stats->aborted_uploads += totals.aborted_uploads;
         stats->store_errors += totals.injected_errors;
         remote_history_free(run->tiering->remote, run->stats);
+        recovery_points_free(run->tiering->points);
         object_damage_free(&run->tiering->damage);
         retention_history_free(&run->tiering->retention);
         mem_free(run->tiering);
@@ -95,6 +111,7 @@ void tiering_step(struct simulation *run)
     if (tiering == NULL) {
         return;
     }
+    recovery_points_step(run);
     for (int i = 0; i < run->broker_count; i++) {
         int64_t wall_ms = clocks_latest_ms(&run->servers[i], tiering->retention.retention_ms);
         if (wall_ms > tiering->retention.max_wall_ms) {
@@ -313,7 +330,8 @@ static void step(struct actor *actor)
     } else if (run->producers_done) {
         admin->settled_pass = simulation_pass(run);
         struct err_text why;
-        if (run->disaster != NULL && !backup_history_is_settled(run, &why)) {
+        if (!recovery_points_are_settled(run, &why) ||
+            (run->disaster != NULL && !backup_history_is_settled(run, &why))) {
             snprintf(admin->unsettled, sizeof admin->unsettled, "%.255s", why.text);
         } else if (object_damage_is_settled(run, admin->unsettled, sizeof admin->unsettled)) {
             (void)remote_history_is_settled(run, admin->unsettled, sizeof admin->unsettled);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "common/wire/messages/create_topics.h"
+#include "tests/sim/checkers/recovery_points.h"
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/tiered_retention.h"
 #include "tests/sim/faults/object_damage.h"
@@ -18,6 +19,8 @@ enum { REMOTE_METADATA_PARTITIONS = 2, TIERING_REQUEST_TIMEOUT_MS = 2000 };
 
 struct tiering {
     struct remote_history *remote;
+    struct recovery_points *points;
+    int64_t history_ms; /* remote.backup.history.ms */
     struct retention_history retention;
     struct store_faults store;
     struct object_damage damage;
@@ -27,7 +30,7 @@ struct tiering {
 struct tiering *tiering_new(struct simulation *run);
 /* The next three functions do nothing in a run without tiering. */
 void tiering_free(struct simulation *run);
-/* Watches the brokers' clocks. Call this after every event, before checker_step. */
+/* Watches the brokers' clocks and backups. Call this after every event, before checker_step. */
 void tiering_step(struct simulation *run);
 /* Adds the configs of tiered storage to a new topic. Some topics start
  * without remote.storage.enable, and get it later. */
@@ -42,6 +45,7 @@ void tiering_add_backup_target(struct simulation *run, struct arena *arena,
 
 /* Creates, changes and deletes topics, and finally waits until nothing is left over. */
 struct actor *tiering_admin_new(struct simulation *run);
+struct actor *backup_purger_new(struct simulation *run);
 struct actor *tiering_producer_new(struct simulation *run);
 /* Reads the topics that lose records, which no other consumer does. */
 struct actor *tiering_consumer_new(struct simulation *run);

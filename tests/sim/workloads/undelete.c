@@ -171,6 +171,9 @@ static void alter(struct undelete_workload *w, const struct uuid *id, bool purge
         .purge = purge,
         .replace = true,
         .allow_lost = run->recovering || random_chance(run, 20)};
+    if (purge) {
+        recovery_points_on_topic_purge(run, id);
+    }
     faults_on_request(run);
     send_to(call, cluster_any());
 }
