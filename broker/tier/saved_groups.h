@@ -4,6 +4,7 @@
  * owner with the most bytes loses its newest groups, so each owner is sure of an equal share. */
 #pragma once
 
+#include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/prelude.h"
 #include "common/wire/messages/backup_description.h"
