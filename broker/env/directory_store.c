@@ -259,7 +259,7 @@ static void add_file(void *ctx, const char *name, bool is_dir)
 {
     struct folder_walk *walk = ctx;
     const char *suffix = strrchr(name, '.');
-    if (walk->error != ERR_NONE ||
+    if (walk->error != ERR_NONE || strcmp(name, walk->listing->start_after) < 0 ||
         (!is_dir && suffix != NULL && strcmp(suffix, UPLOAD_SUFFIX) == 0)) {
         return;
     }

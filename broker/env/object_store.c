@@ -251,8 +251,16 @@ void object_listing_free(struct object_listing *listing)
 enum err object_store_list(const struct object_call *call, const char *folder,
                            struct object_listing *listing, struct err_text *text)
 {
+    return object_store_list_after(call, folder, "", listing, text);
+}
+
+enum err object_store_list_after(const struct object_call *call, const char *folder,
+                                 const char *start_after, struct object_listing *listing,
+                                 struct err_text *text)
+{
     ASSERT(folder[0] != '\0' && folder[strlen(folder) - 1] == '/');
     *listing = (struct object_listing){0};
+    listing->start_after = arena_strdup(&listing->names, start_after);
     /* A folder is validated and shortened like a key in it. */
     const char *key = arena_printf(&listing->names, "%sx", folder);
     struct short_key short_key;

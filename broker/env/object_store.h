@@ -148,6 +148,7 @@ struct object_listing {
     size_t count;
     size_t capacity;
     struct arena names;
+    const char *start_after; /* The store may omit the names up to this one, which may be "". */
 };
 
 enum { OBJECT_LISTING_MAX_BYTES = 64 << 20 };
@@ -159,6 +160,11 @@ enum { OBJECT_LISTING_MAX_BYTES = 64 << 20 };
  * the caller frees, and which is empty after an error. */
 enum err object_store_list(const struct object_call *call, const char *folder,
                            struct object_listing *listing, struct err_text *text);
+/* The same, but the store may omit the names up to `start_after`. rclone and SeaweedFS may then
+ * omit later ones too, so the caller must confirm that an object is missing. */
+enum err object_store_list_after(const struct object_call *call, const char *folder,
+                                 const char *start_after, struct object_listing *listing,
+                                 struct err_text *text);
 /* Returns the entry with this name, or NULL. */
 const struct object_entry *object_listing_find(const struct object_listing *listing,
                                                const char *name);

@@ -203,7 +203,7 @@ static enum err add_page(const struct xml_document *page, const char *folder,
     return e;
 }
 
-/* Uses neither start-after nor encoding-type, on which the servers disagree. */
+/* Does not use encoding-type, on which the servers disagree. */
 static enum err list_folder(const struct object_call *call, const char *folder,
                             struct object_listing *listing, struct err_text *text)
 {
@@ -220,6 +220,11 @@ static enum err list_folder(const struct object_call *call, const char *folder,
                                   signature_encode(folder, "", &arena)),
             .permission = "s3:ListBucket",
             .expected_root = "ListBucket"};
+        if (page == 1 && listing->start_after[0] != '\0') {
+            request.query = arena_printf(&arena, "%s&start-after=%s%s", request.query,
+                                         signature_encode(folder, "", &arena),
+                                         signature_encode(listing->start_after, "", &arena));
+        }
         e = s3_request_send(call, &request, &response, &arena, text);
         if (e == ERR_NONE) {
             e = add_page(&response.xml, folder, listing, text);

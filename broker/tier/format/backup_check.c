@@ -49,8 +49,11 @@ static enum err find_size(struct chain_check *check, int64_t *size)
         *(char *)mempcpy(check->folder, check->key, length) = '\0';
         object_listing_free(&check->listing);
         if (length > 0) {
-            e = object_store_list(&check->call.objects, check->folder, &check->listing,
-                                  &check->text);
+            /* A name begins with the segment's offset. The earlier ones belong to the history. */
+            const char *name = check->key + length;
+            const char *offset = arena_printf(check->arena, "%.*s", (int)strcspn(name, "-"), name);
+            e = object_store_list_after(&check->call.objects, check->folder, offset,
+                                        &check->listing, &check->text);
         }
     }
     const struct object_entry *entry = object_listing_find(&check->listing, check->key + length);

@@ -246,6 +246,9 @@ static void a_listing_has_only_finished_objects(void **state)
     assert_string_equal(listing.entries[0].name, "orders-AbC_-9/");
     assert_int_equal(object_listing_find(&listing, "z")->size, 3);
     object_listing_free(&listing);
+    expect_success(object_store_list_after(&call, "a b=c+d/", "p", &listing, &text));
+    assert_non_null(object_listing_find(&listing, "z"));
+    object_listing_free(&listing);
     expect_success(object_store_delete(&call, "a b=c+d/z", &text));
     expect_success(object_store_delete(&call, object_key, &text));
     assert_int_equal(object_store_list(&call, "../", &listing, &text), ERR_INVALID);

@@ -517,6 +517,9 @@ static void a_listing_is_sorted_and_complete(void **state)
     assert_string_equal(listing.entries[0].name, "a/");
     assert_int_equal(listing.entries[1].size, 7);
     object_listing_free(&listing);
+    SCRIPT({"*&prefix=f%2F&start-after=f%2Fa *", 200, PAGE(MORE("1")), NULL},
+           {"*token=1&*&prefix=f%2F *", 200, PAGE(""), NULL});
+    expect(object_store_list_after(&call, "f/", "a", &listing, &text), ERR_NONE, "");
     SCRIPT({"*", 200, PAGE(OBJECT("f/b") MORE("")), NULL});
     expect(object_store_list(&call, "f/", &listing, &text), ERR_IO, "incomplete");
     assert_int_equal(listing.count, 0);
