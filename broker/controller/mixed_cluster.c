@@ -2,8 +2,7 @@
 
 static bool supports(const struct image_feature_range *features, int32_t count, int16_t level)
 {
-    int at = FIND_INDEX(i, count, strcmp(features[i].name, BARNABAS_FEATURE) == 0);
-    return at >= 0 && features[at].max >= level;
+    return release_level_of(features, count) >= level;
 }
 
 bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level)

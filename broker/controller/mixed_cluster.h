@@ -6,13 +6,7 @@
 #pragma once
 
 #include "broker/controller/controller.h"
-
-#define BARNABAS_FEATURE "barnabas.version"
-enum {
-    BARNABAS_LEVEL_SELF_HEALING = 1, /* Release 0.10.0, which also has all other stored tables. */
-    BARNABAS_LEVEL_VERSIONED_ROWS = 2,
-    BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_VERSIONED_ROWS
-};
+#include "broker/metadata/release_level.h"
 
 /* Returns the id of a registered broker or of a voter that does not support `level`, or -1. A voter
  * that has never registered counts as one, unless it is this node, `own_id`. */

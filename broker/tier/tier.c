@@ -8,6 +8,7 @@
 #include "broker/tier/tier.h"
 
 #include "broker/config/memory_plan.h"
+#include "broker/metadata/release_level.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
@@ -186,6 +187,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->env = env;
     tier->config = *config;
     tier->storage = remote_storage_config_get(settings);
+    tier->storage.needs_plain_descriptions = &tier->needs_plain_descriptions;
     tier->store = object_store_open(env, &tier->storage.store);
     struct remote_metadata_config metadata = {.settings = settings,
                                               .image = config->image,
@@ -235,6 +237,21 @@ static void set_backup_id(struct tier *tier)
              row != NULL ? "_" : "", row != NULL ? 8 : 0, UUID_TEXT(&creation.id));
 }
 
+/* An upgraded cluster can go back to release 0.10.0 until its stored tables are converted. */
+static void note_releases(struct tier *tier)
+{
+    const struct image *image = tier->config.image;
+    bool may_run_0_10 = !stored_table_has(image, STORED_CLUSTER, STORED_KEY_BACKUP_HISTORY);
+    tier->has_older_broker = false;
+    FOR_EACH_BROKER(broker, image) {
+        int level = release_level_of(broker->features, broker->feature_count);
+        tier->has_older_broker |= level < BARNABAS_LEVEL_VERSIONED_ROWS;
+        may_run_0_10 |= level == BARNABAS_LEVEL_SELF_HEALING;
+    }
+    tier->needs_plain_descriptions =
+        may_run_0_10 && stored_table_format(image) == STORED_FORMAT_0_10;
+}
+
 void tier_apply(struct tier *tier, const struct image_delta *delta)
 {
     if (tier == NULL || tier->is_stopping) {
@@ -243,6 +260,7 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     if (tier->backup_id[0] == '\0') {
         set_backup_id(tier);
     }
+    note_releases(tier);
     int64_t offset = image_offset(tier->config.image);
     tier->was_image_replaced =
         offset - tier->image_offset > IMAGE_STEP_MAX || offset < tier->image_offset;

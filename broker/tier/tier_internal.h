@@ -193,6 +193,8 @@ struct tier {
     char backup_id[80];
     _Atomic int64_t default_target_ms; /* The broker setting, for jobs. */
     struct restore_sources restore_sources;
+    _Atomic bool needs_plain_descriptions; /* See this field in `storage`. */
+    bool has_older_broker; /* One of Apache Kafka or of release 0.10.0 is registered. */
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */
     struct tiered_partition *by_key;

@@ -7,6 +7,7 @@
 #include "broker/tier/format/backup_objects.h"
 
 #include "broker/tier/format/remote_objects.h"
+#include "broker/tier/format/backup_envelope.h"
 #include "common/base/crc32c.h"
 
 #define ARCHIVE_PREFIX  "archive-"
@@ -232,6 +233,9 @@ static enum err put_description(const struct remote_call *call, const char *key,
     enum err e = ERR_INVALID;
     if (!is_valid) {
         err_set(text, "cannot write %s: its content is inconsistent; report this as a bug", key);
+    } else if (type != &wire_backup_owner && backup_envelope_is_required(call->config) &&
+               backup_envelope_encrypt(call, &out.bytes, text) != ERR_NONE) {
+        err_wrap(text, "cannot encrypt %s", key);
     } else if (out.bytes.size > BACKUP_OBJECT_MAX_BYTES) {
         err_set(text, "cannot write %s: it exceeds %d bytes; keep fewer segments or group offsets",
                 key, BACKUP_OBJECT_MAX_BYTES);
@@ -248,18 +252,24 @@ static enum err get_description(const struct remote_call *call, const char *key,
 {
     LOCAL_BYTES(object);
     enum err e = object_store_get(&call->objects, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
+    if (e != ERR_NONE) {
+        return e == ERR_CORRUPT ? ERR_IO : e; /* A bad response says nothing about the object. */
+    }
+    e = backup_envelope_decrypt(call, &object, text);
+    if (e == ERR_INVALID) {
+        err_wrap(text, "cannot decrypt %s", key);
+        return e;
+    }
     if (e == ERR_NONE) {
         struct slice copy = {.data = arena_dup(arena, object.data, object.size),
                              .size = object.size};
         e = backup_decode(copy, type, header, description, arena);
-        if (e != ERR_NONE) {
-            err_set(text, "%s in %s %s", key, call->objects.store->location,
-                    e == ERR_CORRUPT
-                        ? "is damaged; replace it with an intact copy"
-                        : "has an unknown format; use the release that wrote it, or remove it");
-        }
-    } else if (e == ERR_CORRUPT) {
-        e = ERR_IO; /* A bad response says nothing about the object. */
+    }
+    if (e != ERR_NONE) {
+        err_set(text, "%s in %s %s", key, call->objects.store->location,
+                e == ERR_CORRUPT
+                    ? "is damaged; replace it with an intact copy"
+                    : "has an unknown format; use the release that wrote it, or remove it");
     }
     return e;
 }

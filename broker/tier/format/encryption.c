@@ -120,7 +120,7 @@ enum err encryption_unwrap_key(const struct remote_call *call, const char *key_p
         ERR_clear_error();
         err_set(text,
                 "the key pair '%s' does not decrypt the data key; check that its private.key.file "
-                "is the one that was in use when the segment was uploaded",
+                "is the one that was in use when the object was written",
                 key_pair_id);
         e = ERR_ACCESS;
     }

@@ -157,3 +157,9 @@ data backup_owner versions 0 flexible 0- key 20003
   cluster_id string 0-
   generation int64 0-
   time_ms int64 0-
+
+# An encrypted description. See broker/tier/format/backup_envelope.h.
+data backup_envelope versions 0 flexible 0- key 20030
+  key_pair_id string 0-
+  wrapped_key bytes 0-  # The data key, under that key pair.
+  block bytes 0-  # The IV, the encrypted form of the whole plain object, and the tag.
