@@ -324,6 +324,12 @@
       "been failing, or 0.")                                                                       \
     X(METRIC_BACKUP_EXPOSURE, "barnabas_backup_exposure_seconds", "gauge", "topic",                \
       "The age of the oldest record of the led partitions that a restore would lack, or 0.")       \
+    X(METRIC_BACKUP_UNVERIFIED, "barnabas_backup_unverified_partitions", "gauge", "topic",         \
+      "Led partitions whose backup is damaged, or has a target but no recent check. Absent if "    \
+      "there are none.")                                                                           \
+    X(METRIC_BACKUP_LOSS, "barnabas_backup_loss_partitions", "gauge", "topic",                     \
+      "Led partitions whose backup keeps records that the log has lost. Absent if there are "      \
+      "none.")                                                                                     \
     X(METRIC_BACKUP_OVERDUE, "barnabas_backup_overdue_partitions", "gauge", "topic",               \
       "Led partitions whose exposure exceeds remote.backup.target.ms. Absent if there are none.")  \
     X(METRIC_REMOTE_CACHE_BYTES, "barnabas_remote_cache_bytes", "gauge", "cache",                  \

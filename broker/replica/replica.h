@@ -424,6 +424,7 @@ struct replica_backup {
     int64_t target_ms; /* -1 without one. */
     struct backup_status status;
     struct tier_failure failure;
+    struct backup_health health;
 };
 
 /* Describes the backup of an online leader. */

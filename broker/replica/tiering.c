@@ -70,10 +70,12 @@ struct replica_backup replica_backup(const struct replica *replica)
             replica->settings->log.tiered || target_ms > 0,
             target_ms,
             {-1, true, 0},
-            {0, "this broker lacks remote.log.storage.system.enable=true, so it makes no backup"}};
+            {0, "this broker lacks remote.log.storage.system.enable=true, so it makes no backup"},
+            tiered_partition_backup_health(NULL)};
     }
     return (struct replica_backup){true, target_ms, tiered_partition_backup(replica->backup),
-                                   tiered_partition_status(replica->backup).failure};
+                                   tiered_partition_status(replica->backup).failure,
+                                   tiered_partition_backup_health(replica->backup)};
 }
 
 struct tiered_partition *replica_tiered(const struct replica *replica)

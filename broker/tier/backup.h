@@ -15,6 +15,26 @@ struct open_transactions {
     int64_t max_producer_id;
 };
 
+/* A leader's checks of the stored backup. Times are monotonic, unless they are those of a point. */
+struct description_check {
+    struct list node;   /* In tier->backup_checks.waiting. */
+    int64_t started_ms; /* Of the last check of either kind. */
+    int64_t
+        confirmed_ms; /* The same for the last one without a failure, or the start of the epoch. */
+    int64_t sequence; /* The cursor's at that time, or 0. */
+    int64_t complete_ms; /* The start of the last complete check that has ended, or -1. */
+    bool is_suspect;     /* A probe has not found its object, so a complete check is due. */
+    bool is_denied;      /* The store has refused the last check. */
+    bool is_encrypted;   /* The form in which the description was written. */
+    struct backoff backoff;
+    /* From the last complete check. See struct backup_scrub and struct backup_health. */
+    char *problem;
+    int64_t purge_before_ms;
+    int64_t read_archive_ms;
+    size_t listed_count;
+    int32_t unknown_objects;
+};
+
 /* A leader's knowledge of its partition's description, for one leader epoch. */
 struct description {
     struct list node; /* In tier->descriptions.waiting. */
@@ -46,6 +66,7 @@ struct description {
     struct uuid partial_copy_id;
     int64_t partial_copy_bytes;
     int64_t copy_offset; /* In the next segment of a mirrored log to copy, or -1. */
+    struct description_check check;
     struct backoff backoff;
 };
 
@@ -68,6 +89,11 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
 /* Deletes a partition's description, unless the store denies that. Jobs only. */
 enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
                             struct err_text *text);
+
+/* backup_scrubber.c */
+/* Queues a check of the leader's backup if one is due. */
+void backup_scrubber_review(struct tiered_partition *partition);
+void backup_scrubber_dispatch(struct tier *tier);
 
 /* backup_target.c */
 /* Begins to note when the records of a newly attached replica arrive. */

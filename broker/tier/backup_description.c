@@ -44,6 +44,9 @@ void description_free(struct tiered_partition *partition)
     if (description != NULL) {
         partition->description = NULL;
         list_remove(&description->node);
+        list_remove(&description->check.node);
+        tier_reset_backoff(&description->check.backoff);
+        mem_free(description->check.problem);
         tier_reset_backoff(&description->backoff);
         mem_free(description->stored.items);
         mem_free(description->needed.items);
@@ -298,6 +301,9 @@ void description_update_role(struct tiered_partition *partition)
         description->current_ms = env_now_ms(partition->tier->env);
         description->copy_offset = -1;
         list_init(&description->node);
+        description->check =
+            (struct description_check){.confirmed_ms = description->current_ms, .complete_ms = -1};
+        list_init(&description->check.node);
         partition->roll_ms = 0; /* The previous leader's last records may be due already. */
     }
 }

@@ -187,6 +187,7 @@ static void review_leader(struct tiered_partition *partition)
     }
     remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
                                     log_local_start(partition->log));
+    backup_scrubber_review(partition);
     description_review(partition);
     start_planned_work(partition, may_delete);
 }
@@ -246,9 +247,12 @@ static void report_changes(struct tiered_partition *partition)
 {
     struct tiered_partition_status status = tiered_partition_status(partition);
     struct backup_status backup = tiered_partition_backup(partition);
-    int64_t reported[] = {status.is_known,       status.remote_end_offset, status.remote_bytes,
-                          status.copy_lag_bytes, status.delete_lag_bytes,  status.failure.since_ms,
-                          backup.end_offset,     backup.is_exposed};
+    struct backup_health health = tiered_partition_backup_health(partition);
+    int64_t reported[] = {
+        status.is_known,       status.remote_end_offset, status.remote_bytes,
+        status.copy_lag_bytes, status.delete_lag_bytes,  status.failure.since_ms,
+        backup.end_offset,     backup.is_exposed,        health.state,
+        health.checked_ms,     health.loss_point_ms,     health.is_history_at_risk};
     _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
     if (memcmp(reported, partition->reported, sizeof reported) != 0) {
         memcpy(partition->reported, reported, sizeof reported);

@@ -121,6 +121,7 @@ static void run_slice(struct env_post *post)
     copy_dispatch(tier);
     deletion_dispatch(tier);
     description_dispatch(tier);
+    backup_scrubber_dispatch(tier);
     verification_dispatch(tier);
     if (tier->sweep_next != NULL || !list_empty(&tier->reviews)) {
         env_post(tier->env, post);
@@ -170,6 +171,7 @@ static void apply_dynamic_settings(struct tier *tier)
     tier->deletions.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_EXPIRATION_THREADS);
     tier->verifications.limit = (tier->deletions.limit + 1) / 2; /* They share the threads. */
+    tier->backup_checks.limit = (tier->verifications.limit + 1) / 2;
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
     tier_reads_configure(tier);
@@ -201,6 +203,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     list_init(&tier->tasks);
     list_init(&tier->reviews);
     list_init(&tier->descriptions.waiting);
+    list_init(&tier->backup_checks.waiting);
     list_init(&tier->group_requests);
     list_init(&tier->copier.slots.waiting);
     list_init(&tier->copier.slots.running);

@@ -8,6 +8,7 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
+#include "common/wire/backup.h"
 
 struct broker_settings;
 struct log;
@@ -142,6 +143,22 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
  * them. Returns true if they are being uploaded, so that the caller should wait and ask again. For
  * a repartition topic of Kafka Streams, lowers *offset to the backed-up end instead. */
 bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset);
+
+/* See these fields in common/wire/schema/describe_statistics.msg. */
+struct backup_health {
+    enum backup_check_state state;
+    int64_t checked_ms;  /* A monotonic time, or -1. */
+    const char *message; /* May be NULL. Valid until the callback returns. */
+    int64_t purge_before_ms;
+    int32_t unknown_objects;
+    int64_t loss_point_ms;
+    int64_t loss_start_offset;
+    int64_t loss_end_offset;
+    bool is_history_at_risk;
+};
+
+/* Returns what the leader's checks of the store have found. `partition` may be NULL. */
+struct backup_health tiered_partition_backup_health(const struct tiered_partition *partition);
 
 /* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
  * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of

@@ -129,7 +129,7 @@ struct tiered_partition {
     struct list review_node;
     struct env_timer timer;
     int64_t timer_due_ms;
-    int64_t reported[8]; /* The values of the status at the last review. */
+    int64_t reported[12]; /* The values of the status at the last review. */
     UT_hash_handle hh;
 };
 
@@ -207,6 +207,7 @@ struct tier {
     struct job_slots deletions;
     struct job_slots verifications;
     struct job_slots descriptions;
+    struct job_slots backup_checks;
     struct cluster_description *cluster; /* NULL unless this broker writes it. */
     struct backoff cluster_backoff;
     struct list group_requests;

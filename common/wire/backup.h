@@ -1,6 +1,8 @@
 /* The constants of schema/describe_backup.msg and schema/backup_description.msg. */
 #pragma once
 
+#include "common/base/prelude.h"
+
 enum backup_section {
     BACKUP_CLUSTERS,
     BACKUP_TOPICS,
@@ -51,6 +53,20 @@ enum backup_transfer {
     BACKUP_TRANSFER_TAKE_OVER,
     BACKUP_TRANSFER_DOWNLOAD
 };
+
+/* The result of a leader's periodic check of its backup, in DescribeStatistics. Later is worse. */
+enum backup_check_state {
+    BACKUP_STATE_PASSED,
+    BACKUP_STATE_PENDING, /* The leader is new, or runs release 0.10.0. */
+    BACKUP_STATE_OVERDUE, /* The store has failed, or the last check is too old. */
+    BACKUP_STATE_DAMAGED  /* An object that a recovery point needs is missing or damaged. */
+};
+
+/* A check needs the right to list objects, which tiering without a backup target does not. */
+static inline bool backup_check_needs_attention(enum backup_check_state state, int64_t target_ms)
+{
+    return state == BACKUP_STATE_DAMAGED || (state == BACKUP_STATE_OVERDUE && target_ms > 0);
+}
 
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };
 

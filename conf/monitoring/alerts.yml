@@ -211,6 +211,22 @@ groups:
           summary: "{{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} miss their backup target."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupoverdue
 
+      - alert: BarnabasBackupUnverified
+        expr: barnabas_backup_unverified_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $value }} partition(s) of {{ $labels.topic }} is damaged, or {{ $labels.instance }} cannot check it."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupunverified
+
+      - alert: BarnabasBackupHasLostRecords
+        expr: barnabas_backup_loss_partitions > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} have lost records that their backup still has."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackuphaslostrecords
+
       - alert: BarnabasRemoteReadsFailing
         expr: |
           increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0

@@ -101,7 +101,11 @@ static int32_t wanted_sections(const struct poll *p)
      * those wait for their turn, so the groups must take turns too. */
     bool is_mixed =
         ARRAY_ANY(source, p->statistics.sources, p->statistics.source_count, source->is_refused);
-    int32_t sections = poll_part_in_scope(p, MODEL_LOG_DIRS) ? STATISTICS_BROKER : 0;
+    /* The state of a backup depends on the broker that writes the cluster's description. */
+    bool shows_backups =
+        poll_part_in_scope(p, MODEL_RESTORES) && poll_part_in_scope(p, MODEL_OFFSETS);
+    int32_t sections =
+        poll_part_in_scope(p, MODEL_LOG_DIRS) || shows_backups ? STATISTICS_BROKER : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_CLIENTS : 0;

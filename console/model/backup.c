@@ -2,6 +2,7 @@
 
 #include "console/model/broker_status.h"
 #include "console/model/group_causes.h"
+#include "console/model/tiering.h"
 
 int backup_compare_restores(const void *left, const void *right)
 {
@@ -48,19 +49,53 @@ bool backup_misses_target(struct backup_totals sum)
     return sum.target_ms >= 0 && sum.exposure_ms.number > sum.target_ms;
 }
 
+/* Returns why the cluster's description cannot be written, or NULL. */
+static const char *find_description_error(const struct model *m)
+{
+    const struct model_partition *first = model_find_partition(m, TIERING_METADATA_TOPIC, 0);
+    if (first != NULL && first->leader == MODEL_NO_BROKER) {
+        return "no broker writes the description of the cluster, because " TIERING_METADATA_TOPIC
+               "-0 has no leader";
+    }
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (b->alive && broker_status_of(b)->description_error != NULL) {
+            return broker_status_of(b)->description_error;
+        }
+    }
+    return NULL;
+}
+
+const char *backup_error_of(const struct model *m, const struct model_topic *t)
+{
+    struct backup_totals sum = backup_totals_of(t);
+    return sum.error == NULL && model_known(sum.exposure_ms.number) ? find_description_error(m)
+                                                                    : sum.error;
+}
+
 const char *backup_state_of(const struct model *m, const struct model_topic *t)
 {
     const struct model_restore *r = backup_find_restore(m, t->name);
     struct backup_totals sum = backup_totals_of(t);
-    return r != NULL && r->error != NULL ? "failing"
-           : r != NULL && !r->is_done    ? "restoring"
-           : backup_misses_target(sum)   ? "target missed"
-           : sum.error != NULL           ? "failing"
-           : r != NULL && r->borrowed_segments > 0
-               ? (r->is_taking_over ? "taking over" : "borrowing")
-           : sum.exposure_ms.number == MODEL_NONE ? "no backup"
-           : value_is_complete(sum.exposure_ms)   ? "ok"
-                                                  : NULL;
+    struct topic_backup_health health = backup_health_of(t);
+    if (r != NULL && (r->error != NULL || !r->is_done)) {
+        return r->error != NULL ? "failing" : "restoring";
+    }
+    if (health.state == BACKUP_STATE_DAMAGED || health.lost != NULL) {
+        return health.lost != NULL ? "records lost" : "damaged";
+    }
+    if (backup_misses_target(sum)) {
+        return "target missed";
+    }
+    if (backup_error_of(m, t) != NULL) {
+        return "failing";
+    }
+    if (r != NULL && r->borrowed_segments > 0) {
+        return r->is_taking_over ? "taking over" : "borrowing";
+    }
+    if (!value_is_complete(sum.exposure_ms)) {
+        return sum.exposure_ms.number == MODEL_NONE ? "no backup" : NULL;
+    }
+    return health.state == BACKUP_STATE_PASSED ? "ok" : "unchecked";
 }
 
 int backup_describe_problems(const struct model *m, const struct model_reason *r,
@@ -90,6 +125,7 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
         text_add(c++->what, "%d %s backup target", missed,
                  missed == 1 ? "topic misses its" : "topics miss their");
     }
+    c += backup_health_find_warning(m, c);
     FOR_EACH(restore, m->restores, m->restore_count) {
         if (restore->error != NULL && failing++ == 0) {
             *c = blank;

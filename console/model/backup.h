@@ -2,6 +2,7 @@
  * restore would lack. Texts come from the cluster, and must be sanitized for display. */
 #pragma once
 
+#include "console/model/backup_health.h"
 #include "console/model/causes.h"
 #include "console/model/field_value.h"
 
@@ -11,8 +12,9 @@
 struct partition_backup {
     int64_t target_ms; /* May be MODEL_NONE. */
     int64_t end_offset;
-    int64_t exposed_since_ms; /* 0 if a restore would lack nothing. */
-    const char *error;        /* May be NULL. */
+    int64_t exposed_since_ms;               /* 0 if a restore would lack nothing. */
+    const char *error;                      /* May be NULL. */
+    struct partition_backup_health *health; /* May be NULL in a recording. */
 };
 
 /* The parent of a row of catalog_point_fields. */
@@ -58,10 +60,12 @@ struct backup_totals {
 };
 struct backup_totals backup_totals_of(const struct model_topic *t);
 bool backup_misses_target(struct backup_totals sum);
+/* Returns why the topic's backup or the cluster's description is not written, or NULL. */
+const char *backup_error_of(const struct model *m, const struct model_topic *t);
 /* Returns a state such as "ok" or "restoring", or NULL if it is unknown. */
 const char *backup_state_of(const struct model *m, const struct model_topic *t);
 
-/* The functions of MODEL_REASON_BACKUP, which has up to three causes; see health_conditions.h. */
+/* The functions of MODEL_REASON_BACKUP, which has several causes; see health_conditions.h. */
 int64_t backup_count_problems(const struct model *m);
 int backup_describe_problems(const struct model *m, const struct model_reason *r,
                              struct model_cause *out);

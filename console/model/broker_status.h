@@ -62,7 +62,8 @@ struct broker_status {
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
     struct tiering_failure remote_storage_failure;
-    const char *foreign_owner; /* The other cluster that owns the key prefix, or NULL. */
+    const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
+    const char *description_error; /* Why it cannot write the cluster's description, or NULL. */
     enum tiering_skip tiering_skip;
     /* The ids of the nodes whose clocks the broker knows to be in doubt. */
     int32_t doubted_clocks[BROKER_MAX_CLOCKS];

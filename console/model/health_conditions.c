@@ -375,7 +375,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_BACKUP] = {.name = "",
                              .severity = MODEL_HEALTH_WARNING,
                              .what = "backup problems",
-                             .cause = "backups are late or stopped, or a restore is failing",
+                             .cause =
+                                 "backups are late, damaged or stopped, or a restore is failing",
                              .advice = "see: barnabas backup status",
                              .view = "backups",
                              .unfiltered = true,

@@ -50,6 +50,8 @@ FAULTS = {
     'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
     'RemoteStorageFailing': {'barnabas_remote_storage_failing_seconds{component="object_store"}': ('9+0', '0+60')},
     'TieringFailing': {'barnabas_tiering_failing_partitions{topic="t"}': ('0+0', '1+0'), 'barnabas_remote_storage_failing_seconds': ('0+0', '0+0')},
+    'BackupUnverified': {'barnabas_backup_unverified_partitions{topic="t"}': ('_', '1+0')},
+    'BackupHasLostRecords': {'barnabas_backup_loss_partitions{topic="t"}': ('_', '1+0')},
     'BackupOverdue': {'barnabas_backup_overdue_partitions{topic="t"}': ('_', '1+0')},
     'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
@@ -176,7 +178,8 @@ class Prometheus(unittest.TestCase):
             served.setdefault(name, set()).update(labels - {'clientid'})  # An alias adds that label.
         # See test_damage.py, interop/test_client_telemetry.py, broker/test_scrape.c and broker/test_tiered_statistics.c.
         for name in ('barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag',
-                     'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction', 'barnabas_backup_overdue_partitions'):
+                     'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction', 'barnabas_backup_overdue_partitions',
+                     'barnabas_backup_unverified_partitions', 'barnabas_backup_loss_partitions'):
             served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
 

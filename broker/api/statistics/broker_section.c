@@ -176,6 +176,7 @@ describe_remote_storage(struct statistics_call *call)
     struct describe_statistics_response_remote_storage out = {
         .failing_since_ms = statistics_failing_since_ms(api, failure),
         .error_message = statistics_failure_message(call, failure),
+        .description_error = statistics_failure_message(call, status.description),
         .foreign_owner =
             statistics_failure_message(call, (struct tier_failure){0, status.foreign_owner}),
         .skips_tiered_segments =

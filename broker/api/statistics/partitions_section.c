@@ -77,12 +77,23 @@ static struct describe_statistics_response_backup *
 describe_leader_backup(struct statistics_call *call, const struct replica *replica)
 {
     struct replica_backup backup = replica_backup(replica);
+    const struct backup_health *health = &backup.health;
+    int64_t started_ms = call->request->api->statistics.started_ms;
     struct describe_statistics_response_backup out = {
         .target_ms = backup.target_ms,
         .end_offset = backup.status.end_offset,
         .is_exposed = backup.status.is_exposed,
-        .exposed_since_ms =
-            backup.status.exposed_since_ms - call->request->api->statistics.started_ms,
+        .exposed_since_ms = backup.status.exposed_since_ms - started_ms,
+        .check_state = (int8_t)health->state,
+        .checked_ms = health->checked_ms >= 0 ? MAX(health->checked_ms - started_ms, 0) : -1,
+        .check_message =
+            statistics_failure_message(call, (struct tier_failure){0, health->message}),
+        .purge_before_ms = health->purge_before_ms,
+        .unknown_objects = health->unknown_objects,
+        .loss_point_ms = health->loss_point_ms,
+        .loss_start_offset = health->loss_start_offset,
+        .loss_end_offset = health->loss_end_offset,
+        .is_history_at_risk = health->is_history_at_risk,
         .error_message =
             backup.is_enabled ? statistics_failure_message(call, backup.failure) : WIRE_STR_NULL};
     return backup.is_enabled ? arena_dup(&call->request->arena, &out, sizeof out) : NULL;

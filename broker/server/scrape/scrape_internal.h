@@ -39,6 +39,8 @@ struct partition_position {
         bool is_enabled;
         int64_t exposure_ms;
         int64_t overdue_partitions;
+        int64_t unverified_partitions;
+        int64_t loss_partitions;
     } backup;
     int64_t tiering_gauges[TIERING_GAUGES]; /* The topic's sums, from METRIC_REMOTE_SIZE on. */
 };

@@ -65,6 +65,9 @@ void scrape_count_backup(struct scrape *scrape, const struct replica *leader)
     topic->is_enabled |= backup.is_enabled;
     topic->exposure_ms = exposure_ms > topic->exposure_ms ? exposure_ms : topic->exposure_ms;
     topic->overdue_partitions += backup.target_ms > 0 && exposure_ms > backup.target_ms;
+    topic->unverified_partitions +=
+        backup_check_needs_attention(backup.health.state, backup.target_ms);
+    topic->loss_partitions += backup.health.loss_point_ms > 0;
 }
 
 void scrape_end_tiered_topic(struct scrape *scrape)
@@ -89,6 +92,10 @@ void scrape_end_tiered_topic(struct scrape *scrape)
     }
     scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_OVERDUE, at->labels, -1,
                      at->backup.overdue_partitions);
+    scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_UNVERIFIED, at->labels, -1,
+                     at->backup.unverified_partitions);
+    scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_LOSS, at->labels, -1,
+                     at->backup.loss_partitions);
     at->backup = (struct topic_backup){0};
 }
 

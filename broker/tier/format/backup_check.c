@@ -12,15 +12,11 @@
 #include "common/wire/messages/describe_backup.h"
 
 struct chain_check {
-    struct remote_call call;
+    struct segment_lookup lookup;
     int32_t partition;
     struct backup_extent *extent;
     struct backup_problems *problems;
     struct arena *arena;
-    char folder[OBJECT_KEY_MAX_BYTES + 1]; /* Of `listing`. */
-    struct object_listing listing;
-    char key[OBJECT_KEY_MAX_BYTES + 1]; /* The object that is being checked. */
-    struct err_text text;
 };
 
 struct remote_location backup_locate_segment(const struct backup_location *location,
@@ -39,56 +35,58 @@ struct remote_location backup_locate_segment(const struct backup_location *locat
                             .size = custom.size > 0 ? (size_t)custom.size : 0}};
 }
 
-/* Gets the size of check->key, if possible from the listing of its folder. */
-static enum err find_size(struct chain_check *check, int64_t *size)
+/* Gets the size of lookup->key, if possible from the listing of its folder. */
+static enum err find_size(struct segment_lookup *lookup, int64_t *size)
 {
-    const char *slash = strrchr(check->key, '/');
-    size_t length = slash != NULL ? (size_t)(slash - check->key) + 1 : 0;
+    const char *slash = strrchr(lookup->key, '/');
+    size_t length = slash != NULL ? (size_t)(slash - lookup->key) + 1 : 0;
     enum err e = ERR_NONE;
-    if (length != strlen(check->folder) || memcmp(check->folder, check->key, length) != 0) {
-        *(char *)mempcpy(check->folder, check->key, length) = '\0';
-        object_listing_free(&check->listing);
+    if (length != strlen(lookup->folder) || memcmp(lookup->folder, lookup->key, length) != 0) {
+        *(char *)mempcpy(lookup->folder, lookup->key, length) = '\0';
+        object_listing_free(&lookup->listing);
         if (length > 0) {
             /* A name begins with the segment's offset. The earlier ones belong to the history. */
-            const char *name = check->key + length;
-            const char *offset = arena_printf(check->arena, "%.*s", (int)strcspn(name, "-"), name);
-            e = object_store_list_after(&check->call.objects, check->folder, offset,
-                                        &check->listing, &check->text);
+            LOCAL_ARENA(arena);
+            const char *name = lookup->key + length;
+            const char *offset = arena_printf(&arena, "%.*s", (int)strcspn(name, "-"), name);
+            e = object_store_list_after(&lookup->call.objects, lookup->folder, offset,
+                                        &lookup->listing, &lookup->text);
         }
     }
-    const struct object_entry *entry = object_listing_find(&check->listing, check->key + length);
+    const struct object_entry *entry = object_listing_find(&lookup->listing, lookup->key + length);
     struct object_stat stat = {.size = entry != NULL ? entry->size : 0};
     if (entry == NULL && (e == ERR_NONE || e == ERR_TOO_LARGE)) {
-        e = object_store_stat(&check->call.objects, check->key, &stat, &check->text);
+        e = object_store_stat(&lookup->call.objects, lookup->key, &stat, &lookup->text);
     }
     *size = stat.size;
     return e == ERR_CORRUPT ? ERR_IO : e; /* A bad response says nothing about the object. */
 }
 
-static enum err check_segment(struct chain_check *check, const struct remote_location *location,
+enum err backup_check_segment(struct segment_lookup *lookup, const struct remote_location *location,
                               int32_t size_bytes, enum backup_depth depth)
 {
-    const struct remote_call *call = &check->call;
+    const struct remote_call *call = &lookup->call;
     bool lists = depth >= BACKUP_CHECK_LISTING;
     bool verify = depth == BACKUP_CHECK_MANIFESTS;
     int64_t sizes[REMOTE_OBJECT_MANIFEST + 1] = {0};
     enum err e = ERR_NONE;
     for (enum remote_object i = 0; e == ERR_NONE && i <= REMOTE_OBJECT_MANIFEST; i++) {
-        e = remote_objects_key(call->config, location, i, check->key, &check->text);
-        e = e != ERR_NONE ? ERR_UNSUPPORTED : lists ? find_size(check, &sizes[i]) : ERR_NONE;
+        e = remote_objects_key(call->config, location, i, lookup->key, &lookup->text);
+        e = e != ERR_NONE ? ERR_UNSUPPORTED : lists ? find_size(lookup, &sizes[i]) : ERR_NONE;
         verify |= lists && sizes[i] < (i == REMOTE_OBJECT_LOG ? size_bytes : 1);
     }
     if (e != ERR_NONE || !verify) {
         return e;
     }
     struct remote_manifest *manifest = NULL;
-    e = remote_objects_read_manifest(call, location, size_bytes, &manifest, &check->text);
+    e = remote_objects_read_manifest(call, location, size_bytes, &manifest, &lookup->text);
     for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
-        e = remote_objects_key(call->config, location, i, check->key, &check->text);
+        e = remote_objects_key(call->config, location, i, lookup->key, &lookup->text);
         if (e == ERR_NONE) {
-            e = remote_manifest_check_size(manifest, i, check->key, sizes[i], &check->text);
+            e = remote_manifest_check_size(manifest, i, lookup->key, sizes[i], &lookup->text);
         }
     }
+    lookup->has_compressed_log |= e == ERR_NONE && sizes[REMOTE_OBJECT_LOG] < size_bytes;
     remote_manifest_free(manifest);
     return e;
 }
@@ -99,8 +97,8 @@ static void report_range(struct chain_check *check, int8_t kind, const char *key
     struct backup_extent *extent = check->extent;
     struct describe_backup_response_problem problem = {
         .kind = kind, .partition = check->partition, .start_offset = start, .end_offset = end};
-    err_wrap(&check->text, "offsets %" PRId64 " to %" PRId64, start, end - 1);
-    backup_add_problem(check->problems, problem, key, check->text.text, check->arena);
+    err_wrap(&check->lookup.text, "offsets %" PRId64 " to %" PRId64, start, end - 1);
+    backup_add_problem(check->problems, problem, key, check->lookup.text.text, check->arena);
     extent->prefix_end = start < extent->prefix_end ? start : extent->prefix_end;
     extent->suffix_start = end;
 }
@@ -111,7 +109,7 @@ static int64_t skip_gap(struct chain_check *check, const char *folder, int64_t s
     if (start >= end) {
         return start;
     }
-    err_set(&check->text, "the description in %s has no segment for them", folder);
+    err_set(&check->lookup.text, "the description in %s has no segment for them", folder);
     report_range(check, BACKUP_GAP, folder, start, end);
     return end;
 }
@@ -125,7 +123,7 @@ enum err backup_check_segments(const struct remote_call *call,
     struct remote_storage_config config = *call->config;
     config.key_prefix = location->key_prefix;
     struct chain_check check = {
-        {call->objects, &config}, location->partition, extent, problems, .arena = arena};
+        {.call = {call->objects, &config}}, location->partition, extent, problems, .arena = arena};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, arena);
     const char *topic = wire_str_dup(arena, description->topic);
     const char *topic_id = UUID_TEXT(&location->topic_id);
@@ -140,20 +138,20 @@ enum err backup_check_segments(const struct remote_call *call,
         next = skip_gap(&check, folder, next, segment->start_offset);
         struct remote_location objects = backup_locate_segment(location, topic, segment);
         int8_t kind = 0;
-        check.key[0] = '\0';
-        e = check_segment(&check, &objects, segment->size_bytes, depth);
-        extent->borrowed_segment_count += strstr(check.key, topic_id) == NULL;
+        check.lookup.key[0] = '\0';
+        e = backup_check_segment(&check.lookup, &objects, segment->size_bytes, depth);
+        extent->borrowed_segment_count += strstr(check.lookup.key, topic_id) == NULL;
         if (backup_classify_error(e, &kind)) {
-            report_range(&check, kind, check.key, next, segment->valid_end);
+            report_range(&check, kind, check.lookup.key, next, segment->valid_end);
             e = ERR_NONE;
         }
         next = segment->valid_end;
     }
-    object_listing_free(&check.listing);
+    object_listing_free(&check.lookup.listing);
     if (e == ERR_NONE) {
         (void)skip_gap(&check, folder, next, description->end_offset);
     } else {
-        err_set(text, "%s", check.text.text);
+        err_set(text, "%s", check.lookup.text.text);
     }
     return e;
 }

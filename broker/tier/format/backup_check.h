@@ -27,6 +27,21 @@ enum backup_depth {
     BACKUP_CHECK_MANIFESTS /* Also checks every manifest and size. */
 };
 
+/* Shares one listing between the checks of a folder's segments, which should come by ascending
+ * offset. The caller sets `call`, zeroes the rest, and frees `listing`. */
+struct segment_lookup {
+    struct remote_call call;
+    char folder[OBJECT_KEY_MAX_BYTES + 1]; /* Of `listing`. */
+    struct object_listing listing;
+    bool has_compressed_log;            /* An intact log object was shorter than its segment. */
+    char key[OBJECT_KEY_MAX_BYTES + 1]; /* The object that was checked last. */
+    struct err_text text;
+};
+
+/* Checks one segment. backup_classify_error() tells its problems from a failure of the store. */
+enum err backup_check_segment(struct segment_lookup *lookup, const struct remote_location *location,
+                              int32_t size_bytes, enum backup_depth depth);
+
 /* Adds the problems by offset. Fails only if the store does. The call's key prefix is unused. */
 enum err backup_check_segments(const struct remote_call *call,
                                const struct backup_location *location,

@@ -314,6 +314,25 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
     return ERR_NONE;
 }
 
+static char *version_key(const char *folder, int64_t epoch, int32_t slot, struct arena *arena)
+{
+    return arena_printf(arena, "%s%0*" PRId64 "-%0*" PRId32, folder, EPOCH_DIGITS, epoch,
+                        SLOT_DIGITS, slot);
+}
+
+char *backup_written_key(const struct backup_location *location, const struct backup_cursor *cursor,
+                         struct arena *arena)
+{
+    return version_key(backup_folder(location, BACKUP_OF_DESCRIPTION, arena), cursor->epoch,
+                       cursor->slot ^ 1, arena);
+}
+
+void backup_replace_versions(struct backup_cursor *cursor)
+{
+    cursor->slot = (cursor->slot | 1) + 1;
+    cursor->is_settled = false;
+}
+
 enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text)
 {
@@ -332,8 +351,7 @@ enum err backup_write(const struct remote_call *call, const struct backup_locati
                                        .epoch = cursor->epoch,
                                        .slot = cursor->slot,
                                        .sequence = ++cursor->sequence};
-        const char *key = arena_printf(&arena, "%s%0*" PRId64 "-%0*" PRId32, folder, EPOCH_DIGITS,
-                                       cursor->epoch, SLOT_DIGITS, cursor->slot);
+        const char *key = version_key(folder, cursor->epoch, cursor->slot, &arena);
         e = put_description(call, key, description_type(location), &header, description, text);
         cursor->slot = e == ERR_NONE ? cursor->slot ^ 1 : (cursor->slot | 1) + 1;
         /* Old versions are harmless, and the next call repeats a deletion that has failed. */

@@ -51,6 +51,11 @@ struct backup_cursor {
  * that backup_read() would reject. */
 enum err backup_write(const struct remote_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text);
+/* Returns the key of the cursor's last write, which must have succeeded. Does not block. */
+char *backup_written_key(const struct backup_location *location, const struct backup_cursor *cursor,
+                         struct arena *arena);
+/* Makes the next write delete all earlier versions. Does not block. */
+void backup_replace_versions(struct backup_cursor *cursor);
 /* Deletes the versions and archives up to `max_epoch`. Returns ERR_ACCESS if listing is denied. */
 enum err backup_delete(const struct remote_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text);

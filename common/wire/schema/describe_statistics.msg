@@ -77,6 +77,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       skips_tiered_segments bool 0-
       # The cluster whose ownership marker stops this broker's writes and deletions, or null.
       foreign_owner string 0- null 0- tag 0 0- default null
+      # Why this broker cannot write the cluster's description, if it is the writer.
+      description_error string 0- null 0- tag 1 0- default null
     # The loop's pauses of 100 ms or more that ended in the last 30 s, oldest first.
     pauses []pause 0- tag 1 0-
       ended_ms int64 0-  # A value of uptime_ms.
@@ -138,6 +140,16 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         # exposure is the latest uptime_ms minus this.
         exposed_since_ms int64 0-
         error_message string 0- null 0-  # Why the backup fails. Null without DESCRIBE on the cluster.
+        check_state int8 0- tag 0 0- default 1  # enum backup_check_state
+        checked_ms int64 0- tag 1 0- default -1  # The uptime_ms at the start of the last complete check.
+        check_message string 0- null 0- tag 2 0- default null  # What is wrong. Null without DESCRIBE on the cluster.
+        purge_before_ms int64 0- tag 3 0-  # The damage affects only the points before this Unix time, unless it is 0.
+        unknown_objects int32 0- tag 4 0-  # In the folder of the segments.
+        # The newest point that is kept because the log has lost its records: its Unix time or 0, and its offsets.
+        loss_point_ms int64 0- tag 5 0-
+        loss_start_offset int64 0- tag 6 0-
+        loss_end_offset int64 0- tag 7 0-
+        is_history_at_risk bool 0- tag 8 0-  # A broker of Apache Kafka or of release 0.10.0 is registered.
 
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.

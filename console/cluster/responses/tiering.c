@@ -105,9 +105,30 @@ void apply_remote_storage(struct model *draft, struct model_broker *b,
     s->tiering_skip =
         from != NULL && from->skips_tiered_segments ? TIERING_SKIP_ALWAYS : TIERING_SKIP_NEVER;
     s->foreign_owner = from == NULL ? NULL : wire_str_dup(&draft->arena, from->foreign_owner);
+    s->description_error =
+        from == NULL ? NULL : wire_str_dup(&draft->arena, from->description_error);
     s->remote_storage_failure = from == NULL ? (struct tiering_failure){0}
                                              : failure_of(draft, from->failing_since_ms,
                                                           from->error_message, uptime_ms, now_ms);
+}
+
+static struct partition_backup_health *
+read_backup_health(struct arena *arena, const struct describe_statistics_response_backup *from,
+                   int64_t uptime_ms, int64_t now_ms)
+{
+    bool is_known = from->check_state >= 0 && from->check_state <= BACKUP_STATE_DAMAGED;
+    bool is_checked = from->checked_ms >= 0 && from->checked_ms <= uptime_ms;
+    struct partition_backup_health health = {
+        .state = is_known ? (enum backup_check_state)from->check_state : BACKUP_STATE_PENDING,
+        .checked_ms = is_checked ? MAX(now_ms - (uptime_ms - from->checked_ms), 1) : 0,
+        .message = wire_str_dup(arena, from->check_message),
+        .purge_before_ms = MIN(MAX(from->purge_before_ms, 0), FIELD_MAX_QUANTITY),
+        .unknown_objects = MAX(from->unknown_objects, 0),
+        .loss_point_ms = MIN(MAX(from->loss_point_ms, 0), FIELD_MAX_QUANTITY),
+        .loss_start_offset = model_or_unknown(from->loss_start_offset),
+        .loss_end_offset = model_or_unknown(from->loss_end_offset),
+        .is_history_at_risk = from->is_history_at_risk};
+    return arena_dup(arena, &health, sizeof health);
 }
 
 void apply_backup(struct model *draft, struct model_partition *p,
@@ -121,7 +142,8 @@ void apply_backup(struct model *draft, struct model_partition *p,
             from->target_ms < 0 ? MODEL_NONE : MIN(from->target_ms, FIELD_MAX_QUANTITY),
             model_or_unknown(from->end_offset),
             from->is_exposed ? (int64_t)MAX((double)now_ms - age_ms, 1) : 0,
-            wire_str_dup(&draft->arena, from->error_message)};
+            wire_str_dup(&draft->arena, from->error_message),
+            read_backup_health(&draft->arena, from, uptime_ms, now_ms)};
     }
 }
 

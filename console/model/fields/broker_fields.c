@@ -196,6 +196,7 @@ struct field_table broker_status_fields = TABLE(
     {22, ARRAY(doubted_clocks), FIELD_NUMBER},
     {23, AT(doubted_clock_count), FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS},
     {24, AT(sees_other_history), FIELD_FLAG},
+    {25, AT(description_error), FIELD_TEXT},
     {0, AT(pauses), FIELD_OPTIONAL, .of = &pause_fields},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},

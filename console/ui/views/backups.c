@@ -9,6 +9,7 @@ static const struct column columns[] = {
     {FIELD(backup, "state"), 13, 13, TEXT_LEFT, 0},
     {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 0},
     {FIELD(backup, "target_ms"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(backup, "check_age_ms"), 7, 0, TEXT_RIGHT, 0},
     {FIELD(backup, "restore.restored_bytes"), 9, 0, TEXT_RIGHT, 2},
     {FIELD(backup, "restore.total_bytes"), 9, 0, TEXT_RIGHT, 3},
     {FIELD_AS("partitions done", backup, "restore.partitions_done"), 15, 0, TEXT_RIGHT, 2},
@@ -37,10 +38,19 @@ static void details(const struct view *v, const struct row *row, struct view_hea
 {
     const struct model_restore *r =
         row == NULL ? NULL : backup_find_restore(v->model, row->id.name);
-    const char *error = row == NULL ? NULL : backup_totals_of(row->item).error;
+    const char *error = row == NULL ? NULL : backup_error_of(v->model, row->item);
+    struct model_cause findings[BACKUP_MAX_FINDINGS];
+    int count = row == NULL ? 0 : backup_health_describe(row->item, findings);
     view_head_text(out, STYLE_NORMAL,
-                   r != NULL || error != NULL ? TEXT_FORMAT("topic %s", row->id.name) : NULL);
+                   r != NULL || error != NULL || count > 0 ? TEXT_FORMAT("topic %s", row->id.name)
+                                                           : NULL);
     view_head_text(out, STYLE_WARNING, error);
+    FOR_EACH(finding, findings, count) {
+        view_head_text(out, finding->severity == MODEL_HEALTH_OK ? STYLE_NOTICE : STYLE_WARNING,
+                       finding->what);
+        view_head_text(out, STYLE_NORMAL, finding->symptoms);
+        view_head_text(out, STYLE_NORMAL, finding->remedy);
+    }
     if (r != NULL) {
         HEAD_LINE(out, STYLE_NORMAL, "source: cluster %s under the key prefix '%s'", r->cluster_id,
                   r->key_prefix);
