@@ -207,8 +207,9 @@ static void print_tiering(const struct tiering_stats *t)
            t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors, t->late_requests,
            t->damaged_objects, t->restored_objects);
     printf("; recovery points: %" PRIu64 " records, %" PRIu64 " deleted from their log, %" PRIu64
-           " lost by it, %" PRIu64 " purges",
-           t->reported_records, t->replaced_records, t->lost_records, t->purges);
+           " lost by it, %" PRIu64 " purges, %" PRIu64 " restores",
+           t->reported_records, t->replaced_records, t->lost_records, t->purges,
+           t->earlier_restores);
 }
 
 static const char *const healing_stat_names[] = {

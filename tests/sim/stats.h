@@ -78,6 +78,7 @@ struct tiering_stats {
     uint64_t replaced_records; /* Those of them that were then deleted from their log. */
     uint64_t lost_records;     /* Those that a leader then lacked. */
     uint64_t purges;
+    uint64_t earlier_restores; /* Of an earlier point, in the same cluster. */
 };
 
 /* The situations that the self-healing scenario has reached. */

@@ -52,6 +52,7 @@ struct backed_up_partition {
     bool is_reported;            /* The newest of them has been. */
     bool has_late_put;
     bool has_target;
+    int64_t history_ms;
     bool is_deleted;
     bool is_topic_purged;
     int64_t deleted_ms; /* While the topic exists, the earliest time that a deletion could have. */
@@ -134,6 +135,11 @@ static void note_metadata(struct simulation *run, struct backed_up_partition *pa
     struct stored_purge purge;
     partition->is_deleted = topic == NULL;
     if (topic != NULL) {
+        /* A restored topic has its source's history. */
+        const char *own =
+            image_config_value(checker_committed_image(run->checker), IMAGE_RESOURCE_TOPIC,
+                               topic->name, "remote.backup.history.ms");
+        partition->history_ms = own != NULL ? strtoll(own, NULL, 10) : run->tiering->history_ms;
         partition->has_target = backup_history_has_target(run, topic->name);
         partition->deleted_ms = earliest_clock_ms(run);
     } else if (read_row(run, STORED_DELETED_BACKUPS, partition, &deleted)) {
@@ -310,11 +316,11 @@ static bool is_restorable(const struct stored_points *points, const struct store
     return false;
 }
 
-static bool is_past_history(const struct simulation *run, int64_t since_ms)
+static bool is_past_history(const struct simulation *run,
+                            const struct backed_up_partition *partition, int64_t since_ms)
 {
-    const struct tiering *tiering = run->tiering;
-    return tiering->history_ms == 0 ||
-           tiering->points->max_expiry_ms - since_ms >= tiering->history_ms;
+    return partition->history_ms == 0 ||
+           run->tiering->points->max_expiry_ms - since_ms >= partition->history_ms;
 }
 
 static bool is_backup_released(const struct simulation *run,
@@ -322,7 +328,7 @@ static bool is_backup_released(const struct simulation *run,
 {
     return partition->is_deleted &&
            !held_topic_exists(checker_committed_image(run->checker), &partition->topic_id) &&
-           (is_past_history(run, partition->deleted_ms) ||
+           (is_past_history(run, partition, partition->deleted_ms) ||
             exempt(EXEMPT_PURGED_POINT, partition->is_topic_purged));
 }
 
@@ -333,7 +339,7 @@ static bool is_record_released(const struct simulation *run,
     if (reported->state == RECORD_NEWEST) {
         return false;
     }
-    return (reported->state != RECORD_LOST && is_past_history(run, reported->left_ms)) ||
+    return (reported->state != RECORD_LOST && is_past_history(run, partition, reported->left_ms)) ||
            exempt(EXEMPT_SUPERSEDED_VALUE, reported->state == RECORD_SUPERSEDED) ||
            exempt(EXEMPT_PURGED_POINT,
                   ARRAY_ANY(purge, partition->purges.items, partition->purges.count,
@@ -521,7 +527,7 @@ static int64_t history_end_ms(const struct simulation *run,
                               const struct backed_up_partition *partition)
 {
     const struct backup_partition *stored = &partition->points.description;
-    int64_t history_ms = run->tiering->history_ms;
+    int64_t history_ms = partition->history_ms;
     struct stored_deleted_backup deleted;
     if (partition->is_deleted) {
         return read_row(run, STORED_DELETED_BACKUPS, partition, &deleted)
@@ -547,25 +553,47 @@ struct uuid recovery_points_choose_topic(struct simulation *run, bool only_lasti
 {
     struct uuid chosen = {0};
     int count = 0;
+    int64_t horizon_ms = env_wall_ms(run->actors[0]->env) + EXPIRY_WAIT_MAX_MS;
+    /* A deleted topic may have segments without a description. */
+    FOR_EACH_ROW(row, checker_committed_image(run->checker), STORED_DELETED_BACKUPS, "") {
+        if ((!only_lasting || row->number > horizon_ms) && random_below(run, ++count) == 0) {
+            chosen = row->parts.topic_id;
+        }
+    }
     FOR_EACH_ITEM(partition, *run->tiering->points) {
-        bool lasts =
-            history_end_ms(run, partition) > env_wall_ms(run->actors[0]->env) + EXPIRY_WAIT_MAX_MS;
-        if ((only_lasting ? lasts : partition->has_target) && random_below(run, ++count) == 0) {
+        bool lasts = history_end_ms(run, partition) > horizon_ms;
+        if (!partition->is_deleted && (only_lasting ? lasts : partition->has_target) &&
+            random_below(run, ++count) == 0) {
             chosen = partition->topic_id;
         }
     }
     return chosen;
 }
 
-int64_t recovery_points_choose_time(struct simulation *run, const struct uuid *topic_id)
+static const struct backed_up_partition *find_first_partition(const struct simulation *run,
+                                                              const struct uuid *topic_id)
 {
     const struct recovery_points *self = run->tiering->points;
-    const struct backed_up_partition *partition = ARRAY_FIND(
-        item, self->items, self->count, item->index == 0 && uuid_equal(&item->topic_id, topic_id));
+    return ARRAY_FIND(item, self->items, self->count,
+                      item->index == 0 && uuid_equal(&item->topic_id, topic_id));
+}
+
+int64_t recovery_points_choose_time(struct simulation *run, const struct uuid *topic_id)
+{
+    const struct backed_up_partition *partition = find_first_partition(run, topic_id);
     if (partition == NULL || partition->points.count == 0) {
         return -1;
     }
     return partition->points.items[random_below(run, (int64_t)partition->points.count)].time_ms;
+}
+
+bool recovery_points_had_range(const struct simulation *run, const struct uuid *topic_id,
+                               int64_t at_ms, int64_t start_offset, int64_t end_offset)
+{
+    const struct backed_up_partition *partition = find_first_partition(run, topic_id);
+    return ARRAY_ANY(point, partition->digests.items, partition->digests.count,
+                     point->time_ms <= at_ms && point->start_offset == start_offset &&
+                         point->end_offset == end_offset);
 }
 
 struct leftover_search {

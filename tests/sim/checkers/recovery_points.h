@@ -23,11 +23,14 @@ void recovery_points_on_source_object(struct simulation *run, const char *key);
 /* Call this before a request to purge a deleted topic. Does nothing in a run without tiering. */
 void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id);
 
-/* Returns a random topic that has had a description, or a zero id. With `only_lasting`, it must
+/* Returns a random topic with recovery points, or a zero id. With `only_lasting`, it must
  * have earlier points that will not expire within a run. */
 struct uuid recovery_points_choose_topic(struct simulation *run, bool only_lasting);
 /* Returns the time of a random point of the topic's partition 0, or -1. */
 int64_t recovery_points_choose_time(struct simulation *run, const struct uuid *topic_id);
+/* Returns true if that partition has had a point with these offsets, at or before the time. */
+bool recovery_points_had_range(const struct simulation *run, const struct uuid *topic_id,
+                               int64_t at_ms, int64_t start_offset, int64_t end_offset);
 /* Returns true if a description or one of its archives names the segment. */
 bool recovery_points_name_segment(const struct simulation *run, const struct uuid *id);
 /* Returns true if only the newest points keep objects, and otherwise sets `why`. */

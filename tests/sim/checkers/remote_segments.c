@@ -156,7 +156,10 @@ static enum err replay_record(struct simulation *run, struct wire_bytes value)
                     adds ? &add.remote_log_segment_id.id : &update.remote_log_segment_id.id);
     if (adds) {
         segment->record = add;
-        segment->is_borrowed = disaster_borrowed_key(run, add.custom_metadata) != NULL;
+        segment->is_borrowed =
+            disaster_borrowed_key(run, add.custom_metadata) != NULL ||
+            (wire_str_is(add.remote_log_segment_id.topic_id_partition.name, BORROWING_TOPIC) &&
+             add.custom_metadata.size > 0);
     }
     change_state(run, segment,
                  adds ? add.remote_log_segment_state : update.remote_log_segment_state);

@@ -1,9 +1,11 @@
 /* Writes to one topic at a time, and mishandles it. After a deletion, the operator creates the next
- * topic or restores it from the deleted one. No request is retried. */
+ * topic. It may also restore an earlier point under another name, and keeps that topic, which can
+ * borrow segments, until the faults have ended. No request is retried. */
 #include "tests/sim/workloads/operator_mistakes.h"
 
 #include "broker/metadata/restores.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/elect_leaders.h"
@@ -13,6 +15,7 @@
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 200, TIMEOUT_MS = TIERING_REQUEST_TIMEOUT_MS, MISTAKE_PERCENT = 12 };
+enum { BORROWER_DELETION_PERCENT = 3 };
 enum { TOPIC_COUNT_MAX = 3, REPEATED_KEYS = 3, UNCLEAN_ELECTION = 1 };
 
 struct mistaken_operator {
@@ -22,6 +25,8 @@ struct mistaken_operator {
     char topic[24];
     struct uuid topic_ids[TOPIC_COUNT_MAX]; /* Each is zero until the topic has been seen. */
     bool has_keyless_records;
+    bool restores;
+    bool has_checked_restore;
     int sent_count;
     int64_t acked_end;
 };
@@ -67,6 +72,8 @@ static void create_topic(struct mistaken_operator *self)
     if (random_chance(run, 40)) {
         tiering_add_config(arena, topic, "remote.storage.enable", "true");
         tiering_add_config(arena, topic, "local.retention.ms", "300");
+    } else if (random_chance(run, 30)) {
+        tiering_add_config(arena, topic, "cleanup.policy", "compact,delete");
     }
     call_send(call, cluster_any(), TIMEOUT_MS, 0);
 }
@@ -181,6 +188,64 @@ static void remove_directories(void *ctx)
     }
 }
 
+static void restore_earlier_point(struct mistaken_operator *self)
+{
+    struct simulation *run = self->actor.simulation;
+    const struct uuid *id = &self->topic_ids[random_below(run, self->topic_number + 1)];
+    const struct server *server = &run->servers[random_below(run, run->broker_count)];
+    int64_t at_ms = recovery_points_choose_time(run, id);
+    if (at_ms < 0 || !server->ready || server->broker->tier == NULL) {
+        return;
+    }
+    struct call *call = begin(self, WIRE_RESTORE_TOPIC, 0);
+    struct restore_topic_request *body = call->body;
+    body->cluster_id = wire_str(arena_strdup(&call->arena, server->broker->tier->backup_id));
+    body->topic_id = *id;
+    body->name = wire_str(BORROWING_TOPIC);
+    body->at_ms = at_ms;
+    body->skip_groups = true;
+    body->borrow = random_chance(run, 70);
+    call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+static void check_restore(struct mistaken_operator *self, const struct image *image,
+                          const struct uuid *id)
+{
+    struct simulation *run = self->actor.simulation;
+    LOCAL_ARENA(arena);
+    restored_topic topic;
+    restored_partition result = restores_get_partition(image, id, 0, &arena);
+    bool is_readable =
+        stored_row_read(stored_table_find(image, STORED_RESTORES, UUID_TEXT(id)), &arena, &topic);
+    ASSERT(is_readable);
+    self->has_checked_restore = true;
+    run->stats->tiering.earlier_restores++;
+    if (!recovery_points_had_range(run, &topic.source_topic_id, topic.at_ms, result.start_offset,
+                                   result.end_offset)) {
+        report_violation(&run->status,
+                         "a restore at %" PRId64 " has the offsets [%" PRId64 ", %" PRId64
+                         "), which no recovery point had by then",
+                         topic.at_ms, result.start_offset, result.end_offset);
+    }
+}
+
+/* The deletion lets the checkers demand that the lent segments go too. */
+static void manage_borrower(struct mistaken_operator *self)
+{
+    struct simulation *run = self->actor.simulation;
+    const struct image *image = checker_committed_image(run->checker);
+    const struct image_topic *topic = image_topic_by_name(image, BORROWING_TOPIC);
+    if (topic != NULL && !self->has_checked_restore && !restores_is_pending(image, &topic->id)) {
+        check_restore(self, image, &topic->id);
+    }
+    if (topic != NULL && run->recovering && random_chance(run, BORROWER_DELETION_PERCENT)) {
+        delete_topic(self, BORROWING_TOPIC);
+    } else if (topic == NULL && !run->recovering && self->sent_count > 3 * REPEATED_KEYS &&
+               random_chance(run, MISTAKE_PERCENT)) {
+        restore_earlier_point(self);
+    }
+}
+
 static void make_mistake(struct mistaken_operator *self, int32_t leader)
 {
     struct simulation *run = self->actor.simulation;
@@ -219,6 +284,9 @@ static void step(struct actor *actor)
     const struct image_topic *topic =
         image_topic_by_name(checker_committed_image(run->checker), self->topic);
     actor_within(actor, THINK_MS);
+    if (self->restores && self->in_flight == 0) {
+        manage_borrower(self);
+    }
     if (self->in_flight > 0 || (run->recovering && topic == NULL)) {
         return;
     }
@@ -241,12 +309,14 @@ static void step(struct actor *actor)
 
 static bool finished(struct actor *actor)
 {
-    return CONTAINER_OF(actor, struct mistaken_operator, actor)->in_flight == 0;
+    return CONTAINER_OF(actor, struct mistaken_operator, actor)->in_flight == 0 &&
+           image_topic_by_name(checker_committed_image(actor->simulation->checker),
+                               BORROWING_TOPIC) == NULL;
 }
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    snprintf(out, size, "a request for %s is in flight",
+    snprintf(out, size, "a request for %s is in flight, or " BORROWING_TOPIC " exists",
              CONTAINER_OF(actor, struct mistaken_operator, actor)->topic);
 }
 
@@ -262,6 +332,7 @@ struct actor *operator_mistakes_new(struct simulation *run)
         .step = step, .finished = finished, .describe = describe, .free = operator_mistakes_free};
     struct mistaken_operator *self = mem_zalloc(sizeof *self);
     self->has_keyless_records = random_chance(run, 50);
+    self->restores = random_chance(run, 50);
     select_topic(self, 0);
     actor_init(&self->actor, &ops, run, "mistakes");
     return &self->actor;

@@ -6,5 +6,7 @@
 
 /* The topics' names are this prefix and a number, which starts at 0. */
 #define MISTAKE_TOPIC_PREFIX "mishandled-"
+/* This topic is restored from one of them, at an earlier time. */
+#define BORROWING_TOPIC MISTAKE_TOPIC_PREFIX "copy"
 
 struct actor *operator_mistakes_new(struct simulation *run);
