@@ -434,6 +434,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
 
 static void simulation_fini(struct simulation *run)
 {
+    sim_store_watch(run->sim, NULL, NULL); /* A request may take effect as its server is freed. */
     for (int i = 0; i < run->actor_count; i++) {
         run->actors[i]->ops->free(run->actors[i]);
     }
