@@ -105,18 +105,20 @@ def measure_requests(releases, s3, _):
 
 
 def fill_history(releases, s3, options):
-    """Returns the first and the last batch's offsets. The old release needs no history, so it skips that part in large steps."""
+    """Returns the first and the last batch's offsets. The old release needs no history, so one batch stands for that part."""
     first = options.points - options.points // 7
     for name, software in releases.items():
         source = Source(software, s3, f'week-{name}/', options.partitions, {'remote.backup.target.ms': 20},
                         'remote.log.manager.task.interval.ms=10', 'log.retention.check.interval.ms=100')
-        for number in range(options.points):
-            seen = len(source.relay.kinds)
-            source.write(records(number))
+        batches = [records(number) for number in range(options.points)]
+        if name == 'old':
+            batches[:first] = [batch_of([b''] * first * RECORDS)]
+        for number, batch in enumerate(batches, 1):
+            source.write(batch)
             deadline = time.monotonic() + 60
-            while (name == 'new' or number >= first - 1) and source.relay.kinds[seen:].count('manifest put') < options.partitions:
+            while source.relay.kinds.count('manifest put') < number * options.partitions:
                 assert time.monotonic() < deadline, source.node.log()
-                time.sleep(0.002)
+                time.sleep(0.005)
         for partition in range(options.partitions):
             assert source.conn.delete_records('t', partition, first * RECORDS) == 0
         time.sleep(3)  # The restore checks that the description has caught up.

@@ -70,7 +70,7 @@ class Status(unittest.TestCase):
         node.stop()
         shutil.rmtree(node.data)
         node.start()
-        cluster.until('the election', lambda: cluster.attempt('partition elect-unclean orders-0 --confirm orders').returncode == 0)
+        cluster.until('the election', lambda: cluster.attempt('partition elect-unclean orders-0 --confirm orders-0').returncode == 0)
         self.wait_for('records lost', 'offsets 0 to 9')
         self.follow_advice('restore')
         self.assertEqual(len(cluster.read('NAME')), 10)
