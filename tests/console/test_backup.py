@@ -96,6 +96,27 @@ class Backup(unittest.TestCase):
             conn.request(30, 1, b'\0\0\0\1\4' + text('kafka-cluster') + b'\3' + text('User:other') + text('*') + b'\2\3')
             new.until('TOPIC_AUTHORIZATION_FAILED', lambda: write_error() == 29)
 
+    def test_a_group_resumes_before_its_lost_output(self):
+        old = self.old
+        self.fill('input', TARGET, 1)
+        self.fill('output', TARGET, 1)
+        old.run('topic create unsaved 1 1')
+        old.run('topic alter-config output remote.backup.target.ms=1h')
+        old.commit('app', 'input', 0, 4)
+        old.wait_for_checkpoint()
+        old.write('output', 0, 'lost')
+        old.commit('app', 'input', 0, 9)
+        old.commit('later', 'input', 0, 9)
+        old.until('saved offsets', lambda: 'groups: 2' in old.attempt('backup list').stdout)
+        old.write('input', 0, 'more')
+        old.wait_backed_up('input')
+        old.close()
+        new = self.start('new/')
+        self.assertIn('in one command', new.run('backup restore input --source old/ --dry-run'))
+        self.assertRegex(new.run('backup restore input output --source old/'),
+                         r'(?s)repeat up to .* of output-0.*count repeated records twice.*transactions.*no backup +unsaved')
+        self.assertEqual([new.committed(group, 'input') for group in ('app', 'later')], [4, 0])
+
     def test_restore_into_an_existing_cluster(self):
         old, new = self.old, self.start('new/')
         old.run('topic create scratch 2 1')

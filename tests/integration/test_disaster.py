@@ -85,15 +85,18 @@ class Disaster(unittest.TestCase):
         old.run('topic truncate orders-0 13 --confirm orders')  # This is within an aborted batch.
         old.run('topic truncate plain-0 4 --confirm plain')
         old.wait_backed_up(*TOPICS)
+        old.commit('billing', 'orders', 0, 25)
+        old.commit('ahead', 'orders', 1, 5)
+        old.wait_for_checkpoint()
 
         # The last records of `orders` never reach the store, although a group has consumed them.
         old.run('topic alter-config orders remote.backup.target.ms=1h local.retention.ms=1h')
         old.write('orders', 1, 'exposed')
         acknowledged = time.monotonic()
         unfinished = Transaction(old, 'unfinished', [('orders', 0), ('plain', 0)])
-        old.commit('billing', 'orders', 0, 25)
         old.commit('ahead', 'orders', 1, old.read('orders', 1)[-1].offset + 1)
-        old.until('saved offsets', lambda: 'groups: 2' in old.attempt('backup list').stdout)
+        old.commit('later', 'orders', 0, 25)
+        old.until('saved offsets', lambda: 'groups: 3' in old.attempt('backup list').stdout)
         old.until('saved log starts', lambda: [row['log_start_offset'] for row in old.rows('backup list orders plain')] == [13, 0, 0, 4])
         original = {key: old.read(*key) for key in PARTITIONS}
         reported = {(topic, number): row for topic in TOPICS for number, row in old.partitions(topic).items()}
@@ -118,7 +121,8 @@ class Disaster(unittest.TestCase):
         lost = [record for key in PARTITIONS for record in original[key] if record not in restored[key]]
         self.assertEqual([record.value for record in lost], ['exposed-%d' % i for i in range(10)])
         self.assertEqual(new.committed('billing', 'orders', 0), 25)
-        self.assertEqual(new.committed('ahead', 'orders', 1), lost[0].offset)
+        self.assertEqual(new.committed('ahead', 'orders', 1), 5)
+        self.assertEqual(new.committed('later', 'orders', 0), 13)
         self.assertIn('retention.ms=2592000000', new.run('topic describe orders'))
 
         # The restored topics accept transactions, and no longer need the source after a take-over.

@@ -2,10 +2,12 @@
 import collections
 import json
 import os
+import re
 import shlex
 import struct
 import subprocess
 import threading
+import time
 
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.kafka_client import text
@@ -53,6 +55,16 @@ class BackupCluster(Cluster):
     def wait_backed_up(self, *topics):
         self.until('no exposure of %s' % (topics,), lambda: set(topics) <= {
             row['topic'] for row in self.rows('backup status') if row['exposure_ms'] == 0 and 'lower_bounds' not in row})
+
+    def wait_for_checkpoint(self):
+        """Waits until a checkpoint has the current offsets. A round that begins eight intervals after the last one writes it."""
+        for pause_s in 0, 0, 4, 0, 0:
+            time.sleep(pause_s)
+            old = self.described_at()
+            self.until('the next description', lambda: self.described_at() != old)
+
+    def described_at(self):
+        return re.findall(r'described at [-0-9: ]+', self.attempt('backup list').stdout)
 
     def write(self, topic, partition, label, count=10, transaction=None):
         batch = batch_of([b'%s-%d' % (label.encode(), i) for i in range(count)], transaction and transaction.producer,

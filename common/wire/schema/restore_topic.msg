@@ -11,7 +11,8 @@
 #   THROTTLING_QUOTA_EXCEEDED  the broker is busy with other such requests; try again
 #   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka or of an older release
 #   TOPIC_ALREADY_EXISTS, and the other errors of CreateTopics
-request restore_topic_request versions 0 flexible 0- key 20006
+# Version 1 equals version 0. A client requires it to exclude release 0.10.0, which ignores the tagged fields.
+request restore_topic_request versions 0-1 flexible 0- key 20006
   key_prefix string 0- null 0- default null  # Null selects this cluster's.
   cluster_id string 0-
   topic_id uuid 0-  # In the source.
@@ -29,7 +30,7 @@ request restore_topic_request versions 0 flexible 0- key 20006
   # The group offsets to restore, from DescribeBackup's BACKUP_CHECKPOINT for all topics of the applications.
   # With 0, the broker chooses them for this topic alone.
   checkpoint_id int64 0- tag 10050 0-
-response restore_topic_response versions 0 flexible 0- key 20006
+response restore_topic_response versions 0-1 flexible 0- key 20006
   throttle_time_ms int32 0-
   error_code int16 0-
   error_message string 0- null 0- default null

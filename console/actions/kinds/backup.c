@@ -328,6 +328,12 @@ static void send_step(struct admin_request *r, struct step *s)
                               restores ? build_restore(r, s->spec->data, &rows[from])
                                        : arena_dup(&r->arena, &take_over, sizeof take_over));
     request.timeout_ms = RECOVERY_TIMEOUT_MS;
+    /* Release 0.10.0 would restore the newest records and offsets instead. */
+    const struct catalog *c = &((const struct backup_spec *)s->spec->data)->catalog;
+    if (restores && (c->options.at_ms > 0 ||
+                     (c->checkpoint.checkpoint_id != 0 && c->source->group_count > 0))) {
+        request.min_version = 1;
+    }
     admin_client_send(r->client, cluster_any(), &request);
 }
 

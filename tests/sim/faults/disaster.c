@@ -2,6 +2,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
+#include "broker/tier/format/backup_points.h"
 #include "broker/tier/format/remote_objects.h"
 #include <stdio.h>
 #include <string.h>
@@ -56,6 +57,7 @@ void disaster_free(struct disaster *disaster)
     if (disaster != NULL) {
         backup_history_free(&disaster->history);
         mem_free(disaster->objects);
+        mem_free(disaster->commits.items);
         arena_free(&disaster->arena);
         mem_free(disaster);
     }
@@ -201,22 +203,73 @@ static void lose_object(struct simulation *run, const struct known_topic *topic,
         stored->open_transactions.count = 0;
     } else {
         stored->log_start_offset = lost->valid_end;
+        stored->segments.count -= (int32_t)(lost + 1 - stored->segments.items);
+        stored->segments.items += lost + 1 - stored->segments.items;
     }
     run->stats->disasters[DISASTER_STAT_GAPS]++;
 }
 
-static void plan_offsets(const struct backup_cluster *cluster, struct restore_plan *plan)
+static enum err get_directly(const struct object_call *call, const char *key, int64_t at,
+                             size_t size, struct bytes *out, struct err_text *text)
 {
-    FOR_EACH_ITEM(group, cluster->groups) {
-        FOR_EACH_ITEM(offset, group->offsets) {
-            if (uuid_equal(&offset->topic_id, &plan->source_id)) {
-                ASSERT(plan->offset_count < RESTORED_OFFSETS_MAX);
-                struct restored_offset *out = &plan->offsets[plan->offset_count++];
-                *out = (struct restored_offset){.partition = offset->partition,
-                                                .offset = offset->offset};
-                snprintf(out->group_id, sizeof out->group_id, "%.*s", group->group_id.size,
-                         group->group_id.data);
-            }
+    const struct bytes *content =
+        sim_store_peek(CONTAINER_OF(call->store, struct direct_store, store)->sim, key);
+    if (content == NULL) {
+        return ERR_FAIL(text, ERR_NOT_FOUND, "%s is missing", key);
+    }
+    ASSERT(at == 0 && size >= content->size);
+    bytes_append(out, content->data, content->size);
+    return ERR_NONE;
+}
+
+struct direct_listing {
+    const char *folder;
+    struct object_listing *listing;
+};
+
+static void list_object(void *ctx, const char *key, struct bytes *content)
+{
+    const struct direct_listing *direct = ctx;
+    enum err error = object_listing_add(direct->listing, key + strlen(direct->folder),
+                                        (int64_t)content->size, NULL);
+    ASSERT(error == ERR_NONE);
+}
+
+static enum err list_directly(const struct object_call *call, const char *folder,
+                              struct object_listing *listing, struct err_text *text UNUSED)
+{
+    sim_store_walk_prefix(CONTAINER_OF(call->store, struct direct_store, store)->sim, folder,
+                          list_object, &(struct direct_listing){folder, listing});
+    return ERR_NONE;
+}
+
+/* Returns the point that a restore selects, or a zeroed one. */
+static struct backup_partition read_point(const struct remote_call *call, struct disaster *next,
+                                          struct uuid topic_id, int32_t index, int64_t from_offset)
+{
+    struct backup_location location = {next->source_prefix, next->source_cluster_id, topic_id,
+                                       index};
+    struct backup_partition point;
+    struct err_text text;
+    enum err error = backup_read_point(call, &location, (struct backup_selection){0, from_offset},
+                                       &point, &(struct backup_problems){0}, &next->arena, &text);
+    return error == ERR_NONE ? point : (struct backup_partition){0};
+}
+
+/* Plans the groups' offsets, and adds the earlier records that the groups need. */
+static void plan_groups(struct simulation *run, const struct remote_call *call,
+                        const struct known_topic *topic, struct backup_partition *stored,
+                        struct restore_plan *plan, struct disaster *next)
+{
+    int64_t from_offsets[ROUTE_PARTITIONS_MAX];
+    restored_offsets_plan(run, call, topic, stored, plan, from_offsets);
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        bool has_gap = plan->partitions[i].aborted_count < 0;
+        if (!has_gap || plan->on_gap != RESTORE_GAP_KEEP_AFTER) {
+            struct backup_partition extended =
+                read_point(call, next, topic->id, i, from_offsets[i]);
+            stored[i].log_start_offset = extended.log_start_offset;
+            stored[i].segments = extended.segments;
         }
     }
 }
@@ -226,11 +279,16 @@ static void plan_restore(struct simulation *run, const struct known_topic *topic
 {
     static const enum restore_sequel sequels[] = {SEQUEL_KEEP, SEQUEL_TRIM, SEQUEL_TAKE_OVER,
                                                   SEQUEL_TAKE_OVER, SEQUEL_DELETE};
+    static const struct object_store_ops ops = {.get = get_directly, .list = list_directly};
+    struct direct_store direct = {{.ops = &ops, .location = "the simulated bucket"}, run->sim};
+    struct remote_call call = {{.store = &direct.store},
+                               &(struct remote_storage_config){.key_prefix = ""}};
     struct backup_partition stored[ROUTE_PARTITIONS_MAX] = {0};
     struct restore_plan plan = {.source_id = topic->id, .max_epoch = -1};
     bool has_segments = false;
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        if (backup_history_describe(run, topic, i, &stored[i], &next->arena)) {
+        stored[i] = read_point(&call, next, topic->id, i, -1);
+        if (stored[i].partition_count > 0) {
             plan.partition_count = i + 1;
             has_segments |= stored[i].segments.count > 0;
         } else {
@@ -254,6 +312,9 @@ static void plan_restore(struct simulation *run, const struct known_topic *topic
             random_chance(run, LOST_OBJECT_PERCENT)) {
             lose_object(run, topic, i, &stored[i], &plan, &next->arena);
         }
+    }
+    plan_groups(run, &call, topic, stored, &plan, next);
+    for (int32_t i = 0; i < plan.partition_count; i++) {
         backup_history_select(run, topic, i, &stored[i], &plan.topic->partitions[i]);
         plan.partitions[i].start_offset = plan.partitions[i].released_offset =
             stored[i].log_start_offset;
@@ -265,7 +326,6 @@ static void plan_restore(struct simulation *run, const struct known_topic *topic
             }
         }
     }
-    plan_offsets(&run->disaster->history.cluster, &plan);
     next->plans[next->plan_count++] = plan;
 }
 

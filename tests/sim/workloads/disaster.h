@@ -7,6 +7,7 @@
 
 #include "common/wire/restore.h"
 #include "tests/sim/checkers/backup_history.h"
+#include "tests/sim/checkers/restored_offsets.h"
 #include "tests/sim/workloads/tiering.h"
 
 #define BACKUP_TARGET "remote.backup.target.ms"
@@ -61,6 +62,7 @@ struct disaster {
     int64_t start_ms;    /* Virtual time continues from the previous cluster. */
     int64_t interval_ms; /* remote.backup.interval.ms */
     struct backup_history history;
+    struct sent_commits commits;
     bool has_late_put;   /* A description has arrived after its put had failed. */
     bool must_not_write; /* Every broker has had the time to read another cluster's claim. */
     /* The remaining fields are zero in the first cluster. */

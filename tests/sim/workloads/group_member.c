@@ -16,6 +16,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/sim/checkers/restored_offsets.h"
 #include "tests/sim/simulation.h"
 
 enum { SESSION_MS = 6000, REBALANCE_MS = 4000, TIMEOUT_MS = 2500, MEMBER_ID_MAX = 128 };
@@ -449,6 +450,7 @@ static bool commit(struct member *m)
             add_commit(m, call, part);
         }
     }
+    restored_offsets_on_commit(run, WIRE_OFFSET_COMMIT, body);
     faults_on_request(run);
     send_call(m, call, TIMEOUT_MS);
     return true;

@@ -199,14 +199,15 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
         return;
     }
     int64_t offset = response->topics.items->partitions.items->committed_offset;
-    int64_t expected = MIN(source->offset, self->plan->partitions[source->partition].end_offset);
+    const struct restored_partition *log = &self->plan->partitions[source->partition];
+    int64_t expected = MIN(MAX(source->offset, log->start_offset), log->end_offset);
     if (offset != expected) {
         report_violation(&run->status, "group %s resumes %s-%d at offset %lld; expected %lld",
                          source->group_id, self->plan->topic->name, source->partition,
                          (long long)offset, (long long)expected);
     }
     run->stats
-        ->disasters[expected < source->offset ? DISASTER_STAT_CLAMPED : DISASTER_STAT_OFFSETS]++;
+        ->disasters[expected != source->offset ? DISASTER_STAT_CLAMPED : DISASTER_STAT_OFFSETS]++;
     self->checked_offsets++;
 }
 

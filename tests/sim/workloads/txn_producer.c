@@ -16,6 +16,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/txn_offset_commit.h"
+#include "tests/sim/checkers/restored_offsets.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/transactions.h"
@@ -372,6 +373,7 @@ static void commit_offset(struct txn_producer *p)
     struct txn_offset_commit_request_topic *topic = ALLOC_ITEMS(&call->arena, body->topics, 1);
     topic->name = wire_str(txn_parts[0].topic);
     ALLOC_ITEMS(&call->arena, topic->partitions, 1)->committed_offset = p->txn;
+    restored_offsets_on_commit(p->actor.simulation, WIRE_TXN_OFFSET_COMMIT, body);
     send_to(p, call, OFFSET_TARGET, TXN_OFFSETS_TOPIC,
             coordinator_partition_for(body->group_id, OFFSETS_PARTITIONS));
 }
