@@ -264,10 +264,10 @@ bool chain_is_outdated_copy(const struct tier_view *view, const struct remote_se
     const struct remote_segment *current =
         view_find_local(view, segment->end_offset, &local) ? find_copy(view, &local) : NULL;
     /* Tiering may begin while the deletion is in transit, and local retention then relies on the
-     * copy. Others must therefore have its records first. */
-    bool is_replaced =
-        remote_segment_valid_end(segment, view->log.lineage) <= view->backup.stored.end_offset ||
-        (view->mode == TIER_MODE_BACKUP_ONLY && current != NULL &&
-         current->start_offset <= segment->start_offset);
+     * copy. Others must therefore have its records first. After a loss, it may have none. */
+    bool is_replaced = remote_segment_valid_end(segment, view->log.lineage) <=
+                           MAX(view->backup.stored.end_offset, segment->start_offset) ||
+                       (view->mode == TIER_MODE_BACKUP_ONLY && current != NULL &&
+                        current->start_offset <= segment->start_offset);
     return is_replaced && current != segment;
 }
