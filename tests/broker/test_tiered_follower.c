@@ -360,8 +360,9 @@ static void follower_joins_only_after_its_restart_at_the_log_start(void **state)
     brokers_set_topic_config(c.t, TOPIC, "retention.ms", "1");
     brokers_run(c.t, 10000);
     assert_int_equal(log_start(log_of(&c, c.leader)), RECORDS);
-    brokers_start(c.t, c.follower);
+    /* The follower may restart its log before the broker is ready. */
     sim_disk_hang(brokers_get(c.t, c.follower)->node, ~0U, "22.log", 4000000);
+    brokers_start(c.t, c.follower);
     brokers_run(c.t, 3000);
     assert_int_equal(replica_isr_count(brokers_replica(c.t, c.leader, TOPIC)), 2);
     brokers_run(c.t, 5000);

@@ -125,7 +125,7 @@ class Backup(unittest.TestCase):
         records = self.fill('orders', TIERED, 1)
         old.commit('billing', 'orders', 0, 3)
         old.until('a description', lambda: 'groups: 1, ACLs: 2, quotas: 2' in old.attempt('backup list').stdout)
-        self.assertEqual([old.status(topic)['state'] for topic in ('orders', 'scratch')], ['ok', 'no backup'])
+        old.until('a check', lambda: [old.status(topic)['state'] for topic in ('orders', 'scratch')] == ['ok', 'no backup'])
         old.close()
 
         self.assertIn("'other/' has no backup", new.run('backup list --source other/', 3))
