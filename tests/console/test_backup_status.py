@@ -125,4 +125,6 @@ class Status(unittest.TestCase):
         self.wait_for('ok')
         self.assertEqual({data[:4] for data in self.descriptions().values()}, {b'BBKP'})
         cluster.run('cluster alter-config metadata.upgrade.delay.ms=0 --confirm cluster')
-        cluster.until('encryption', lambda: {data[:4] for data in self.descriptions().values()} == {b'BBKE'})
+        # An earlier checkpoint is never changed.
+        cluster.until('encryption', lambda: {data[:4] for path, data in self.descriptions().items()
+                                             if path.parent.name != 'checkpoints'} == {b'BBKE'})
