@@ -27,6 +27,7 @@ struct mistaken_operator {
     bool has_keyless_records;
     bool restores;
     bool has_checked_restore;
+    int batch_records_max;
     int sent_count;
     int64_t acked_end;
 };
@@ -79,7 +80,7 @@ static void create_topic(struct mistaken_operator *self)
 }
 
 /* Compaction supersedes the values of the repeated keys, and drops the records without a key. */
-static void produce(struct mistaken_operator *self, int32_t leader)
+static void add_record(struct mistaken_operator *self, struct batch_builder *builder)
 {
     struct simulation *run = self->actor.simulation;
     int value = REPEATED_KEYS + self->sent_count++;
@@ -88,11 +89,19 @@ static void produce(struct mistaken_operator *self, int32_t leader)
     if (self->has_keyless_records && random_chance(run, 20)) {
         key_bytes = (struct wire_bytes){NULL, -1};
     }
+    batch_builder_add(builder, env_wall_ms(self->actor.env), key_bytes,
+                      (struct wire_bytes){(const uint8_t *)&value, sizeof value}, NULL, 0);
+}
+
+/* After a loss, large batches let the log pass its former end before the store returns. */
+static void produce(struct mistaken_operator *self, int32_t leader)
+{
     struct batch_builder builder;
     LOCAL_BYTES(batch);
     batch_builder_init(&builder);
-    batch_builder_add(&builder, env_wall_ms(self->actor.env), key_bytes,
-                      (struct wire_bytes){(const uint8_t *)&value, sizeof value}, NULL, 0);
+    for (int64_t i = random_below(self->actor.simulation, self->batch_records_max); i >= 0; i--) {
+        add_record(self, &builder);
+    }
     enum err error = batch_build(&builder, &batch, NULL);
     ASSERT(error == ERR_NONE);
     batch_builder_free(&builder);
@@ -107,14 +116,14 @@ static void produce(struct mistaken_operator *self, int32_t leader)
     call_send(call, cluster_broker(leader), TIMEOUT_MS / 2, 0);
 }
 
-/* The controller refuses to compact a tiered topic. */
+/* The controller refuses to combine compaction with tiering. */
 static void change_config(struct mistaken_operator *self)
 {
     static const char *const changes[][2] = {
         {"retention.ms", "700"},       {"retention.ms", "-1"},
         {"retention.bytes", "300"},    {"retention.bytes", "-1"},
         {"cleanup.policy", "compact"}, {"cleanup.policy", "compact,delete"},
-        {"cleanup.policy", "delete"}};
+        {"cleanup.policy", "delete"},  {"remote.storage.enable", "true"}};
     struct simulation *run = self->actor.simulation;
     const char *const *change = changes[random_below(run, ARRAY_LENGTH(changes))];
     struct call *call = begin(self, WIRE_INCREMENTAL_ALTER_CONFIGS, 1);
@@ -166,7 +175,7 @@ static void elect_uncleanly(struct mistaken_operator *self)
 /* Leaves only empty replicas, apart from those of brokers that are down. */
 static void remove_directories(void *ctx)
 {
-    const struct mistaken_operator *self = ctx;
+    struct mistaken_operator *self = ctx;
     struct simulation *run = self->actor.simulation;
     if (run->recovering || faults_is_protected(run, NULL)) {
         return;
@@ -183,7 +192,8 @@ static void remove_directories(void *ctx)
             sim_disk_remove(server->node, path);
         }
     }
-    if (random_chance(run, 40)) {
+    self->batch_records_max = 1 << random_below(run, 6);
+    if (random_chance(run, 60)) {
         faults_store_outage(run);
     }
 }
@@ -265,6 +275,7 @@ static void select_topic(struct mistaken_operator *self, int number)
 {
     self->topic_number = number;
     self->acked_end = 0;
+    self->batch_records_max = 2;
     snprintf(self->topic, sizeof self->topic, MISTAKE_TOPIC_PREFIX "%d", number);
 }
 
