@@ -179,6 +179,7 @@ static void on_response(struct call *call, const struct client_result *result)
 {
     struct tiering_admin *admin = call->ctx;
     int16_t error = KAFKA_NONE;
+    struct wire_str message = wire_str("");
     admin->in_flight = false;
     if (result->error == ERR_NONE && call->request.api_key == WIRE_CREATE_TOPICS) {
         error = ((const struct create_topics_response *)result->response)->topics.items->error_code;
@@ -186,13 +187,15 @@ static void on_response(struct call *call, const struct client_result *result)
                call->request.api_key == WIRE_INCREMENTAL_ALTER_CONFIGS) {
         const struct incremental_alter_configs_response *response = result->response;
         error = response->responses.items->error_code;
+        message = response->responses.items->error_message;
     }
     /* Brokers that have not registered yet make the replication factor too high. */
     if (error != KAFKA_NONE && !kafka_error_retriable(error) &&
         !exempt(EXEMPT_REPEATED_CREATE, error == KAFKA_TOPIC_ALREADY_EXISTS) &&
         !exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_INVALID_REPLICATION_FACTOR)) {
-        report_violation(&admin->actor.simulation->status, "%s: API %d failed with %s",
-                         admin->actor.name, call->request.api_key, kafka_error_name(error));
+        report_violation(&admin->actor.simulation->status, "%s: API %d failed with %s %s",
+                         admin->actor.name, call->request.api_key, kafka_error_name(error),
+                         message.size > 0 ? wire_str_dup(&call->arena, message) : "");
     }
 }
 
