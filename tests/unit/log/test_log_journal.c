@@ -335,6 +335,21 @@ static void test_replay_without_commit_points(void **state)
     }
 }
 
+static void test_replay_before_the_first_checkpoint(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(6);
+    AUTO_FREE char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+    lose_five_records(fx);
+    assert_false(sim_disk_exists(fx->node, DIR "/recovery-point-offset-checkpoint"));
+    sim_disk_remove(fx->node, marker);
+    sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
+    reopen(fx);
+    assert_int_equal(log_end(fx->log), 6);
+    assert_int_equal(set_aside_journals(fx), 0);
+    fixture_free(fx);
+}
+
 static void test_failed_read_without_marker_keeps_journal(void **state)
 {
     (void)state;
@@ -777,6 +792,7 @@ int main(void)
         cmocka_unit_test(test_replay_after_cleanup_job),
         cmocka_unit_test(test_replay_with_damaged_topic_id),
         cmocka_unit_test(test_replay_without_commit_points),
+        cmocka_unit_test(test_replay_before_the_first_checkpoint),
         cmocka_unit_test(test_failed_read_without_marker_keeps_journal),
         cmocka_unit_test(test_no_replay_after_another_broker),
         cmocka_unit_test(test_commit_on_full_disk_has_commit_point),
