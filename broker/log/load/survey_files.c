@@ -197,7 +197,10 @@ enum err survey_epochs(const struct survey *survey, struct log_facts *facts)
         bool is_required =
             bases->count > 0 && points->recovery_point > MAX(bases->items[0], points->start_offset);
         file->damage = is_required ? "is missing" : NULL;
-        file->is_deferred = points->recovery_point <= 0 && !uuid_is_zero(&points->commit.topic_id);
+        /* Local retention waits for the file, and the remote records may have later epochs. */
+        bool has_remote_start = facts->traits.is_tiered && bases->count > 0 && bases->items[0] > 0;
+        file->is_deferred = points->recovery_point <= 0 && !has_remote_start &&
+                            !uuid_is_zero(&points->commit.topic_id);
         if (file->is_deferred) {
             (void)epochs_assign(&file->epochs, points->commit.first_epoch, 0);
         }

@@ -545,6 +545,24 @@ static void test_lost_epochs_can_be_supplied(void **state)
     fixture_free(fx);
 }
 
+/* The commit point has the first epoch, which must not be taken for that of all remote records. */
+static void test_lost_epochs_are_not_taken_for_deferred_ones(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(13);
+    retain(fx, base_of(2));
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_remove(fx->node, PARTITION "/leader-epoch-checkpoint");
+    sim_disk_remove(fx->node, PARTITION "/leader-epoch-checkpoint.tmp");
+    sim_disk_remove(fx->node, "/data/logs/recovery-point-offset-checkpoint");
+    sim_disk_remove(fx->node, "/data/logs/recovery-point-offset-checkpoint.tmp");
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_starts(fx, 0, base_of(2));
+    assert_int_equal(log_epoch_at(fx->log, base_of(1)), -1);
+    fixture_free(fx);
+}
+
 static void test_lost_first_segment_is_noticed(void **state)
 {
     (void)state;
@@ -820,6 +838,7 @@ int main(void)
         cmocka_unit_test(test_truncation_around_the_local_start),
         cmocka_unit_test(test_append_and_truncate_during_restart),
         cmocka_unit_test(test_lost_epochs_can_be_supplied),
+        cmocka_unit_test(test_lost_epochs_are_not_taken_for_deferred_ones),
         cmocka_unit_test(test_lost_first_segment_is_noticed),
         cmocka_unit_test(test_crash_during_local_retention),
         cmocka_unit_test(test_crash_while_the_log_start_advances),
