@@ -176,6 +176,13 @@ static struct broker_settings *empty_controller_settings(const struct server *se
                  is_trimmed ? "metadata.log.max.record.bytes.between.snapshots=200\n"
                               "metadata.max.retention.bytes=1\n"
                             : "");
+    if (server->simulation->tiering != NULL) { /* Brokers may forward the workloads' requests. */
+        bytes_printf(&lines,
+                     "remote.log.storage.system.enable=true\nremote.backup.target.min.ms=100\n"
+                     "rsm.config.storage.backend.class="
+                     "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage\n"
+                     "rsm.config.storage.root=/bucket\n");
+    }
     return substitute_settings(server, (const char *)lines.data);
 }
 
