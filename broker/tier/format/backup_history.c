@@ -127,6 +127,44 @@ static bool has_compacted_records(const struct backup_partition *description)
     return description->mapped_offset > lowest_start(description);
 }
 
+static void append_epoch(struct backup_partition_epoch *all, int32_t *count, int32_t epoch,
+                         int64_t offset)
+{
+    if (*count == 0 || (epoch > all[*count - 1].leader_epoch && offset >= all[*count - 1].offset)) {
+        all[(*count)++] = (struct backup_partition_epoch){.leader_epoch = epoch, .offset = offset};
+    }
+}
+
+/* A repair's copy has no leader epochs below the log start offset of its time, and a restored log
+ * cannot read remote records without them. */
+static void inherit_epochs(struct backup_partition_segment *copy,
+                           const struct backup_partition *older, struct arena *arena)
+{
+    __typeof__(copy->epochs) own = copy->epochs;
+    if (own.items->offset <= copy->start_offset) {
+        return;
+    }
+    struct backup_partition_epoch *all =
+        ITEMS_RESERVE(arena, copy->epochs,
+                      own.count + ARRAY_SUM(int32_t, s, older->segments.items,
+                                            older->segments.count, s->epochs.count));
+    int32_t count = 0;
+    FOR_EACH_ITEM(segment, older->segments) {
+        FOR_EACH_ITEM(entry, segment->epochs) {
+            if (segment->valid_end > copy->start_offset &&
+                entry->offset < MIN(segment->valid_end, own.items->offset) &&
+                entry->leader_epoch <= own.items->leader_epoch) {
+                append_epoch(all, &count, entry->leader_epoch,
+                             MAX(entry->offset, copy->start_offset));
+            }
+        }
+    }
+    FOR_EACH_ITEM(entry, own) {
+        append_epoch(all, &count, entry->leader_epoch, entry->offset);
+    }
+    copy->epochs.count = count;
+}
+
 void backup_history_prepend(struct backup_partition *to, const struct backup_partition *older,
                             int64_t from_offset, struct arena *arena)
 {
@@ -145,6 +183,9 @@ void backup_history_prepend(struct backup_partition *to, const struct backup_par
     FOR_EACH_ITEM(segment, to->segments) {
         ASSERT(segment->valid_end > start);
         all.items[all.count++] = *segment;
+    }
+    if (to->segments.count > 0 && from_offset < start) {
+        inherit_epochs(&all.items[all.count - to->segments.count], older, arena);
     }
     to->segments = all;
 }

@@ -31,6 +31,7 @@ struct log_state {
     int64_t end;
     int copy; /* Another number gives the segments other ids. */
     int32_t epoch;
+    int64_t epoch_start;
     bool is_compacted;
     bool has_loss;
     bool lacks_target;
@@ -60,7 +61,7 @@ static struct uuid id_of(int copy, int64_t offset)
 static int64_t write_point(struct log_state log)
 {
     LOCAL_ARENA(scratch);
-    struct backup_partition_epoch epoch = {.leader_epoch = log.epoch};
+    struct backup_partition_epoch epoch = {.leader_epoch = log.epoch, .offset = log.epoch_start};
     struct backup_partition_config config = {.name = wire_str("retention.ms"),
                                              .value = wire_str(log.retention)};
     policy.replaced_ms = policy.expiry_ms += STEP_MS;
@@ -187,6 +188,18 @@ static void another_copy_of_uncompacted_records_serves_all_points(void **state U
     assert_false(keeps(0, 0));
 }
 
+static void another_copy_inherits_the_epochs_of_deleted_records(void **state UNUSED)
+{
+    int64_t first = WRITE(0, 10, .epoch = 3);
+    for (int i = 0; i < 2; i++) {
+        WRITE(5, 10, .copy = 1, .epoch = 3, .epoch_start = 5);
+        const struct backup_partition_segment *copy = expect_point(first, -1, 0, 10).segments.items;
+        assert_int_equal(copy->epochs.count, 1);
+        assert_int_equal(copy->epochs.items->leader_epoch, 3);
+        assert_int_equal(copy->epochs.items->offset, 0);
+    }
+}
+
 static void the_point_before_a_loss_stays_until_a_later_purge(void **state UNUSED)
 {
     policy.history_ms = 0;
@@ -276,6 +289,7 @@ int main(void)
         TEST(the_history_counts_from_the_replacement_of_a_point),
         TEST(a_rolling_log_keeps_at_most_nine_eighths_of_the_history),
         TEST(another_copy_of_uncompacted_records_serves_all_points),
+        TEST(another_copy_inherits_the_epochs_of_deleted_records),
         TEST(the_point_before_a_loss_stays_until_a_later_purge),
         TEST(a_running_restore_keeps_every_point),
         TEST(a_topic_without_a_target_adds_no_points),
