@@ -536,6 +536,25 @@ static void a_transaction_that_is_cut_is_aborted_and_reported(void **state)
     assert_true(f.id > old_id);
 }
 
+/* Compaction also removes the first records of a transaction. */
+static void a_transaction_without_its_first_record_keeps_its_outcome(void **state)
+{
+    (void)state;
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    for (int sequence = 0; sequence < 2; sequence++) {
+        assert_int_equal(produce(&f, 9, 0, sequence), KAFKA_NONE);
+        brokers_produce(f.cluster, "t", SEGMENT + 1);
+    }
+    assert_int_equal(end_txn(&f, 3, 0, COMMIT), KAFKA_NONE);
+    replace_cluster(ONE_BROKER);
+    sim_store_remove(f.cluster->sim,
+                     tiered_find_object(f.cluster, "/00000000000000000000-", ".log"));
+    request.on_gap = RESTORE_GAP_KEEP_AFTER;
+    request_download();
+    assert_int_equal(restore()->partitions.items->aborted_count, 0);
+}
+
 static void a_download_obeys_the_fetch_quota(void **state)
 {
     (void)state;
@@ -951,6 +970,7 @@ int main(void)
         RESTORE_TEST(a_replaced_leader_cannot_report),
         RESTORE_TEST(a_known_outcome_holds_and_a_live_producer_may_have_the_same_id),
         RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),
+        RESTORE_TEST(a_transaction_without_its_first_record_keeps_its_outcome),
         RESTORE_TEST(a_download_obeys_the_fetch_quota),
         RESTORE_TEST(a_delayed_report_does_not_rewind_a_group),
         RESTORE_TEST(a_group_resumes_at_the_last_offset_from_before_the_cut),

@@ -37,10 +37,11 @@ static enum err append_restored(const struct partition_restore *r, const uint8_t
     return e;
 }
 
+/* The restored log may lack a transaction's first records, as after a compaction. */
 static int find_outcome(const struct backup_partition *source, int64_t id, int64_t first_offset)
 {
     FOR_EACH_ITEM(txn, source->open_transactions) {
-        if (txn->producer_id == id && txn->first_offset == first_offset) {
+        if (txn->producer_id == id && txn->first_offset <= first_offset) {
             return txn->outcome;
         }
     }
