@@ -286,6 +286,8 @@ static enum record_state find_state(const struct backed_up_partition *partition,
 
 static void note_departures(struct simulation *run, struct backed_up_partition *partition)
 {
+    /* A put may be slow, and its writer's clock may be ahead. */
+    int64_t now_ms = MIN(partition->points.description.time_ms, earliest_clock_ms(run));
     FOR_EACH_MUTABLE(reported, partition->records.items, partition->records.count) {
         if (reported->state != RECORD_NEWEST && reported->is_confirmed) {
             continue;
@@ -299,7 +301,7 @@ static void note_departures(struct simulation *run, struct backed_up_partition *
                                   ? state
                                   : reported->state;
             reported->is_confirmed = false;
-            reported->left_ms = MIN(reported->left_ms, partition->points.description.time_ms);
+            reported->left_ms = MIN(reported->left_ms, now_ms);
         }
     }
 }
@@ -443,6 +445,8 @@ static void check_partition(struct simulation *run, struct backed_up_partition *
         snprintf(partition->name, sizeof partition->name, "%.*s-%d", stored->topic.size,
                  stored->topic.data, partition->index);
         note_departures(run, partition);
+        /* This remembers the point, even if its topic has no target yet or is held. */
+        (void)check_content(partition, partition->points.items);
     }
     if (partition->has_target && !is_backup_released(run, partition)) {
         check_records(run, partition);

@@ -682,6 +682,10 @@ static bool has_expired(const struct simulation *run, const struct known_segment
     int64_t now_ms = env_wall_ms(run->actors[0]->env);
     int64_t later_bytes = (log_end(replica_log(leader)) - segment->record.end_offset - 1) /
                           EXPIRING_BATCH_RECORDS * EXPIRING_BATCH_BYTES;
+    if (strstr(replica_topic(leader), MISTAKE_TOPIC_PREFIX) != NULL) {
+        later_bytes = (log_end(replica_log(leader)) - segment->record.end_offset - 1) *
+                      MISTAKE_RECORD_MIN_BYTES;
+    }
     /* Retention does not count a segment that overlaps one of another leader. */
     int64_t uncounted_bytes = run->broker_count > 1 ? OVERLAPS_MAX_BYTES : 0;
     return (config->retention_ms >= 0 &&

@@ -3,6 +3,7 @@
  * borrow segments, until the faults have ended. No request is retried. */
 #include "tests/sim/workloads/operator_mistakes.h"
 
+#include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
@@ -12,6 +13,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/restore_topic.h"
+#include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 200, TIMEOUT_MS = TIERING_REQUEST_TIMEOUT_MS, MISTAKE_PERCENT = 12 };
@@ -288,6 +290,22 @@ static void replace_topic(struct mistaken_operator *self)
     }
 }
 
+/* A full disk and a crash can undo an advance of the log start offset after the segments are gone.
+ * If their copy is damaged, the leader reports a loss, and cannot extend its backup. */
+static bool has_reported_loss(const struct mistaken_operator *self, const struct image_topic *topic)
+{
+    const struct simulation *run = self->actor.simulation;
+    const struct object_damage *damage = &run->tiering->damage;
+    const struct replica *leader =
+        server_find_replica(&run->servers[topic->partitions[0]->leader - 1], topic->name, 0);
+    const struct log_damage *range = leader != NULL && replica_log(leader) != NULL
+                                         ? log_damage_from(replica_log(leader), 0)
+                                         : NULL;
+    return range != NULL && range->state == LOG_DAMAGE_NO_COPY &&
+           ARRAY_ANY(object, damage->objects, damage->count,
+                     strstr(object->key, topic->name) != NULL);
+}
+
 static void step(struct actor *actor)
 {
     struct mistaken_operator *self = CONTAINER_OF(actor, struct mistaken_operator, actor);
@@ -309,6 +327,9 @@ static void step(struct actor *actor)
     if (topic->partitions[0]->leader < 0) {
         elect_uncleanly(self);
         return;
+    }
+    if (run->recovering && exempt(EXEMPT_REPORTED_OBJECT_LOSS, has_reported_loss(self, topic))) {
+        delete_topic(self, self->topic);
     }
     int32_t leader = run->recovering ? -1 : txn_leader(actor, self->topic, 0);
     if (leader >= 0 && self->acked_end > REPEATED_KEYS && random_chance(run, MISTAKE_PERCENT)) {

@@ -9,4 +9,7 @@
 /* This topic is restored from one of them, at an earlier time. */
 #define BORROWING_TOPIC MISTAKE_TOPIC_PREFIX "copy"
 
+/* Without the header of its batch, and even if compaction has dropped most of the others. */
+enum { MISTAKE_RECORD_MIN_BYTES = 4 };
+
 struct actor *operator_mistakes_new(struct simulation *run);

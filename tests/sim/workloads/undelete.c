@@ -30,6 +30,7 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 #include "tests/support/image_visitors.h"
@@ -594,8 +595,10 @@ static void step(struct actor *actor)
     struct simulation *run = actor->simulation;
     actor_within(actor, THINK_MS);
     FOR_EACH(server, run->servers, run->broker_count) {
-        w->had_disk_fault |= server->disk.was_full || server->disk.failed > 0 ||
-                             server->disk.capacity_bytes > 0 || server->data_losses > 0;
+        w->had_disk_fault |=
+            server->disk.was_full || server->disk.failed > 0 || server->disk.capacity_bytes > 0 ||
+            server->data_losses > 0 ||
+            (server->broker != NULL && missing_disks_is_unmounted(server, SERVER_SECOND_DIR));
     }
     struct generation *live = check_live(w);
     struct generation *other = &w->generations[random_below(run, w->count)];
