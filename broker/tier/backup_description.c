@@ -674,6 +674,7 @@ static void start_step(struct description *description)
     if (step == STEP_WRITE) {
         describe_partition(task);
         task->policy = references_history_policy(description->partition);
+        task->policy.keyless_end = log_keyless_end(description->partition->log);
         description->is_in_doubt = true;
         description->has_new_outcome = false;
     }

@@ -392,6 +392,42 @@ static void copies_follow_compaction(void **state)
     tiered_await_objects(t, OBJECTS * (size_t)described()->segments.count);
 }
 
+static void find_keyless_value(void *is_found, UNUSED const char *key, struct bytes *object)
+{
+    *(bool *)is_found |= object != NULL && object->size > 0 &&
+                         memmem(object->data, object->size, "keyless", 7) != NULL;
+}
+
+/* The record is uploaded after the first compaction, and dropped by the second. */
+static void thinning_keeps_a_record_without_a_key(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "3600000");
+    configure("remote.backup.target.ms", "3600000");
+    configure("min.compaction.lag.ms", "10000");
+    put("key", "old");
+    put("key", "new");
+    log_roll(leader()->log);
+    brokers_run(t, 11000);
+    put(NULL, "keyless");
+    configure("cleanup.policy", "compact");
+    brokers_run(t, 3000);
+    log_roll(leader()->log);
+    brokers_run(t, 3000);
+    assert_true(backup_contains("keyless") && !backup_contains("old"));
+    for (int i = 0; i < 5; i++) {
+        put("key", "newer");
+        log_roll(leader()->log);
+        brokers_run(t, 15000);
+    }
+    bool is_stored = false;
+    sim_store_walk(t->sim, find_keyless_value, &is_stored);
+    assert_true(is_stored && !backup_contains("keyless"));
+    assert_true(described()->archives.count < described()->generation);
+}
+
 static void check_each_version(void *ctx, struct sim_node *node, enum sim_store_op op,
                                const char *key)
 {
@@ -992,6 +1028,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),
         cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
         cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
+        cmocka_unit_test_teardown(thinning_keeps_a_record_without_a_key, end_cluster),
         cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,
                                   end_cluster),
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),

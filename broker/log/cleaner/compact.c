@@ -216,6 +216,7 @@ struct batch_filter {
     bool removable;     /* It has, and no replica needs the batch's tombstones or marker. */
     bool removes_expired;
     size_t decompressed_bytes;
+    bool drops_keyless;
 };
 
 static bool keep_record(void *ctx, const struct record *record)
@@ -236,6 +237,7 @@ static bool keep_record(void *ctx, const struct record *record)
                                                   (size_t)record->key.size, record->offset);
     }
     filter->removes_expired = filter->removes_expired || removed;
+    filter->drops_keyless |= !keep && record->key.size < 0;
     filter->kept += keep;
     filter->needs_horizon = filter->needs_horizon || (keep && expires);
     return keep;
@@ -387,6 +389,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     c->skipped_batches += !parsed;
     c->kept_records += filter.kept;
     c->dropped_records += parsed ? batch->records_count - filter.kept : 0;
+    c->has_dropped_keyless |= filter.drops_keyless;
     c->removed_batches += filter.removes_expired;
     if (filter.expired && filter.needs_horizon) {
         c->held_batches++;

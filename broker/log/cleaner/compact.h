@@ -74,6 +74,7 @@ struct compaction {
     int64_t written_bytes;
     int64_t kept_records;
     int64_t dropped_records;
+    bool has_dropped_keyless; /* records without a key, from before the topic was compacted */
     /* batches copied unchanged because they cannot be parsed or rewritten */
     int64_t skipped_batches;
 };

@@ -199,6 +199,9 @@ void removal_init(struct log *log, const struct removal_record *record)
                                     .cleaned_offset = compacted_offset(log)};
         edit_state(log)->changed = record->removed_offset < 0;
     }
+    if (log->removal.state != NULL) {
+        log->removal.state->keyless_end = log->removal.state->record.mapped_offset;
+    }
 }
 
 int64_t log_clean_offset(const struct log *log)
@@ -222,6 +225,11 @@ int64_t log_mapped_offset(const struct log *log)
 {
     int64_t offset = max_i64(state_of(log)->record.mapped_offset, log_highest_clean_offset(log));
     return offset > 1 ? min_i64(offset, log->assigned) : 0;
+}
+
+int64_t log_keyless_end(const struct log *log)
+{
+    return max_i64(state_of(log)->keyless_end, log->removal.copied_clean_offset);
 }
 
 void log_delay_compaction(struct log *log, int64_t delay_ms)
@@ -320,6 +328,9 @@ void removal_on_step(struct log *log, const struct compaction *c)
     if (c->phase == COMPACTION_DONE) {
         record.cleaned_offset = max_i64(record.cleaned_offset, c->map_end);
     }
+    if (c->has_dropped_keyless) {
+        edit_state(log)->keyless_end = record.mapped_offset;
+    }
     if (c->removed_batches > 0) {
         record.removed_offset = max_i64(record.removed_offset, c->rule.removed_offset);
     }
@@ -343,7 +354,9 @@ void removal_on_truncate(struct log *log, int64_t offset)
     record.waiting.end_offset = min_i64(record.waiting.end_offset, offset);
     record.mapped_offset = min_i64(record.mapped_offset, offset);
     record.cleaned_offset = min_i64(record.cleaned_offset, offset);
-
+    if (state_of(log)->keyless_end > offset) {
+        edit_state(log)->keyless_end = offset;
+    }
     update_record(log, &record);
 }
 

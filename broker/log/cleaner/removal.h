@@ -22,6 +22,9 @@ int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever remo
 
 /* Compaction may have removed records because of later ones below this offset, or is about to. */
 int64_t log_mapped_offset(const struct log *log);
+/* Below this offset, compaction may have dropped records without a key, which nothing supersedes.
+ * That is assumed of all compactions by an earlier process or by the source of a copy. */
+int64_t log_keyless_end(const struct log *log);
 /* Starts no compaction for `delay_ms`. Further calls are ignored until one with 0 ends the delay.
  */
 void log_delay_compaction(struct log *log, int64_t delay_ms);

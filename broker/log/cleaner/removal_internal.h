@@ -31,6 +31,7 @@ struct removal_record {
 struct removal_state {
     struct removal_record record;
     int64_t visible_until_ms; /* Consumers see the held batches until this monotonic time. */
+    int64_t keyless_end;      /* See log_keyless_end(). It is not saved. */
     int32_t running_saves;
     bool changed; /* `record` differs from what the last save was given. */
 };

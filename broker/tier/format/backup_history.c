@@ -314,6 +314,7 @@ static enum backup_archive_cause find_archive_cause(const struct backup_partitio
     if ((was_compacted || has_compacted_records(next)) && !has_same_segments(old, next)) {
         bool is_routine =
             was_compacted && has_same_configs(old, next) &&
+            policy->keyless_end <= MAX(old->clean_offset, old->log_start_offset) &&
             ARRAY_ALL(point, old->points.items, old->points.count, point->configs.count < 0);
         return is_routine ? ARCHIVE_COMPACTED_AGAIN : ARCHIVE_COMPACTED;
     }

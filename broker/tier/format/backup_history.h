@@ -16,6 +16,7 @@ struct history_policy {
     /* A purge gives up the points from before this metadata offset and this time. 0 if none. */
     int64_t purge_offset;
     int64_t purge_before_ms;
+    int64_t keyless_end;    /* See log_keyless_end(). Thinning must not drop such records. */
     bool is_being_restored; /* A restore may be reading any point, so none is given up. */
 };
 
