@@ -342,7 +342,8 @@ static void check_recovered(void *ctx, struct replica *replica)
         replica->leader_id < 0 ? NULL
                                : server_find_replica(&self->run->servers[replica->leader_id - 1],
                                                      replica->topic, replica->key.partition);
-    if (exempt(EXEMPT_DAMAGED_RECOVERY_SOURCE, lost_records_block_leader(self->run, leader))) {
+    if (exempt(EXEMPT_DAMAGED_RECOVERY_SOURCE, lost_records_block_leader(self->run, leader)) ||
+        exempt(EXEMPT_BLOCKED_RESTORE, remote_history_blocks_restore(self->run, replica))) {
         return;
     }
     if (leader == NULL || !leader->leading ||

@@ -350,6 +350,12 @@ static bool has_lost_metadata(const struct simulation *run, const struct replica
            lost_records_block_leader(run, source);
 }
 
+bool remote_history_blocks_restore(const struct simulation *run, const struct replica *replica)
+{
+    return restores_is_pending(checker_committed_image(run->checker), replica_topic_id(replica)) &&
+           has_lost_metadata(run, replica);
+}
+
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
                                     const struct replica *leader)
 {

@@ -56,6 +56,8 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key);
 /* Returns the first offset that the replica has neither locally nor in remote storage, or -1. */
 int64_t remote_history_missing_offset(struct simulation *run, const struct replica *replica);
 
+/* Returns true if the replica's restore needs remote log metadata that is reported as lost. */
+bool remote_history_blocks_restore(const struct simulation *run, const struct replica *replica);
 /* Returns true if the follower has to skip remote records, and a reported loss prevents that: of
  * the last of those records, or of records in their partition of __remote_log_metadata. */
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,

@@ -65,6 +65,11 @@ static bool needs_repair(const struct flip *flip)
         return true; /* A power loss may undo a repair that has just finished. */
     }
     bool unused = flip->kind == FILE_LOG && flip->offset < log_start(quorum->log);
+    /* If an I/O error keeps an obsolete snapshot, the next start deletes it. */
+    struct quorum_snapshot_id id;
+    unused |= flip->kind == FILE_SNAPSHOT && sim_disk_failed(flip->server->node) > 0 &&
+              snapshot_name_parse(strrchr(flip->path, '/') + 1, &id, &(bool){false}) &&
+              id.end_offset < log_start(quorum->log);
     return quorum->repair.has_gap || quorum->generator.writing || (!unused && is_on_disk(flip));
 }
 
