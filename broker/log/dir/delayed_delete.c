@@ -2,6 +2,8 @@
  * crash or shutdown are recognized by their suffix and removed at the next start. */
 #include "broker/log/log_internal.h"
 
+enum { CHECKPOINT_WAIT_MS = 500 };
+
 struct removal {
     struct list node;
     struct env_timer timer;
@@ -14,6 +16,7 @@ struct removal {
 struct remove_task {
     struct task task;
     char *path;
+    bool keeps_directory;
     bool segment;
     int64_t bytes;
 };
@@ -32,7 +35,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     }
 }
 
-enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text)
+static enum err remove_files(struct env_fs *fs, const char *path, bool in_use,
+                             struct err_text *text)
 {
     static const char metadata[] = "partition.metadata";
     struct names names = {0};
@@ -48,7 +52,12 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
     if (in_use) {
         RETURN_IF_ERROR(env_fs_sync_dir(fs, path, text));
     }
-    RETURN_IF_ERROR(file_remove_in(fs, path, metadata, text));
+    return file_remove_in(fs, path, metadata, text);
+}
+
+enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text)
+{
+    RETURN_IF_ERROR(remove_files(fs, path, in_use, text));
     return env_fs_rmdir(fs, path, text);
 }
 
@@ -72,8 +81,13 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
 static void remove_run(struct task *task, struct env_fs *fs)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
-    task->error = t->segment ? remove_segment(fs, t->path, &task->text)
-                             : dir_remove_tree(fs, t->path, false, &task->text);
+    if (t->segment) {
+        task->error = remove_segment(fs, t->path, &task->text);
+    } else if (t->keeps_directory) {
+        task->error = remove_files(fs, t->path, false, &task->text);
+    } else {
+        task->error = dir_remove_tree(fs, t->path, false, &task->text);
+    }
 }
 
 static void remove_finished(struct task *task)
@@ -83,6 +97,8 @@ static void remove_finished(struct task *task)
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         env_warn(task->dir->env, "cannot remove %s; will retry at the next start: %s", t->path,
                  task->text.text);
+    } else if (task->error == ERR_NONE && t->keeps_directory && !task->dir->failed) {
+        dir_remove_later(task->dir, t->path, 0, CHECKPOINT_WAIT_MS);
     }
 }
 
@@ -108,6 +124,10 @@ static void removal_due(struct env_timer *timer)
     task->path = removal->path;
     task->segment = removal->segment;
     task->bytes = removal->bytes;
+    /* While the checkpoints name a deleted partition, only its directory shows that it is not lost.
+     */
+    task->keeps_directory =
+        !removal->segment && removal->dir->checkpoints.completed < removal->dir->checkpoints.purge;
     removal->path = NULL;
     task_submit(&task->task, removal->dir->bulk_queue);
     removal_free(removal);

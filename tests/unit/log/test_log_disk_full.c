@@ -219,6 +219,31 @@ static void test_deletion_needs_no_space(void **state)
     fixture_free(fx);
 }
 
+/* Otherwise a new topic of the same name would stay offline. */
+static void test_deleted_partition_is_not_missing_after_a_crash(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(2);
+    fx->config.file_delete_delay_ms = 0;
+    assert_true(fixture_open(fx));
+    assert_int_equal(fixture_append(fx, 3, 10, 0), 0);
+    assert_true(fixture_wait_durable(fx));
+    log_set_high_watermark(fx->log, 3);
+    assert_true(fixture_close(fx) && fixture_open(fx));
+    sim_disk_fail(fx->node, 1U << SIM_WRITE, "offset-checkpoint", 1, ERR_NO_SPACE, true);
+    fx->completed = false;
+    log_delete(fx->log, on_deleted, fx);
+    fx->log = NULL;
+    fx->ready = false;
+    assert_true(fixture_wait(fx) && fixture_run(fx, 2000));
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_heal(fx->node);
+    fixture_restart(fx);
+    assert_true(fixture_open_dir(fx));
+    assert_false(log_dir_is_missing_partition(fx->dir, "topic", 3));
+    fixture_free(fx);
+}
+
 /* An empty partition has no directory. Deleting it succeeds even if the rename reports ENOSPC. */
 static void test_delete_empty_partition(void **state)
 {
@@ -574,6 +599,7 @@ int main(void)
         cmocka_unit_test(test_retention_frees_active_segment),
         cmocka_unit_test(test_delete_records_frees_space),
         cmocka_unit_test(test_deletion_needs_no_space),
+        cmocka_unit_test(test_deleted_partition_is_not_missing_after_a_crash),
         cmocka_unit_test(test_delete_empty_partition),
         cmocka_unit_test(test_crash_while_full),
         cmocka_unit_test(test_close_while_full),
