@@ -706,7 +706,7 @@ static void test_authorization_and_audit(void **state)
         call(WIRE_CREATE_ACLS, 3, &(struct create_acls_request){.creations = {&acl, 1}});
         const struct list_deleted_topics_response *listed =
             raw_conn_call(alice, WIRE_LIST_DELETED_TOPICS, 0,
-                          &(struct list_deleted_topics_request){WIRE_STR_NULL}, &f->arena);
+                          &(struct list_deleted_topics_request){.name = WIRE_STR_NULL}, &f->arena);
         assert_int_equal(listed->error_code, i < 1 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
         const struct alter_deleted_topic_response *altered =
             raw_conn_call(alice, WIRE_ALTER_DELETED_TOPIC, 0,
