@@ -292,6 +292,17 @@ static void on_patched(struct repair *repair)
     }
 }
 
+/* A full disk and a crash can undo an advance of the log start offset. The store then has copies of
+ * the deleted segments only for its earlier recovery points. */
+static void note_stored_copy(struct repair *repair)
+{
+    const struct replica *replica = repair->replica;
+    const struct log_damage *range = log_damage_from(replica->log, repair->offset);
+    bool was_deleted = repair->asked_remote && replica->backup != NULL && range != NULL &&
+                       range->next_offset <= tiered_partition_described_start(replica->backup);
+    repair->is_stored_elsewhere |= !was_deleted;
+}
+
 static void on_repaired(void *ctx, enum err error, const struct err_text *text)
 {
     struct repair *repair = ctx;
@@ -303,7 +314,7 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         return;
     }
     if (repair->asked_count > 0 || repair->asked_remote) {
-        repair->is_stored_elsewhere = true;
+        note_stored_copy(repair);
         note_reason(repair, true, text->text);
     }
     ask_next_source(repair);
@@ -461,7 +472,7 @@ static bool prepare_to_mix(struct repair *repair, const struct remote_segment *s
         (!log_configuration(log)->compacted && log_mapped_offset(log) <= log_start(log))) {
         return true;
     }
-    repair->is_stored_elsewhere = true;
+    note_stored_copy(repair);
     const struct log_damage *range = log_damage_from(log, repair->offset);
     struct copy_compaction copy;
     if (range == NULL || log_damage_is_unconfirmed(range) ||

@@ -80,3 +80,11 @@ bool tiered_partition_describe_copy(const struct tiered_partition *partition,
     *out = (struct copy_compaction){MAX(chain->clean_offset, 1), chain->mapped_offset};
     return ARRAY_ANY(link, chain->items, chain->count, uuid_equal(&link->id, &segment->id));
 }
+
+int64_t tiered_partition_described_start(const struct tiered_partition *partition)
+{
+    const struct description *description = tiered_partition_description(partition);
+    return description != NULL && description->is_loaded && !description->has_loss
+               ? description->content.log_start_offset
+               : -1;
+}

@@ -32,3 +32,6 @@ struct copy_compaction {
 bool tiered_partition_describe_copy(const struct tiered_partition *partition,
                                     const struct remote_segment *segment,
                                     struct copy_compaction *out);
+/* Returns the log start offset in the stored description. Returns -1 unless this replica leads, and
+ * has read a description that fits its log. */
+int64_t tiered_partition_described_start(const struct tiered_partition *partition);

@@ -263,6 +263,10 @@ static void report_changes(struct tiered_partition *partition)
 static void review_without_replica(struct tiered_partition *partition)
 {
     bool is_held = is_topic_held(partition);
+    if (partition->mode == TIER_MODE_HELD && !is_held && partition->description != NULL &&
+        tier_is_orphan(partition->tier, partition->remote)) {
+        partition->description->is_to_be_deleted = true; /* Its put may outlast other deletions. */
+    }
     if (tier_mode_saw_removal(partition->mode)) {
         tiered_partition_set_mode(partition, is_held ? TIER_MODE_HELD : TIER_MODE_ORPHAN);
     }

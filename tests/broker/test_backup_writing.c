@@ -580,6 +580,55 @@ static void a_description_goes_with_its_topic_after_a_restart(void **state)
     assert_int_equal(described_cluster()->topics.count, 0);
 }
 
+static void a_put_that_outlasts_the_history_leaves_no_description(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "2000");
+    configure("deleted.topic.retention.ms", "0");
+    brokers_run(t, 3000);
+    const char *folder = arena_printf(&arena, "/%s/", UUID_TEXT(replica_topic_id(leader())));
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = folder,
+                                                         .hangs = true});
+    brokers_produce(t, "t", 1);
+    brokers_run(t, TARGET_MS);
+    brokers_delete_topic(t, "t");
+    tiered_await_objects(t, 0);
+    brokers_run(t, 5000);
+    tiered_set_outage(t, false);
+    brokers_run(t, 5000);
+    assert_null(described());
+}
+
+/* The copy is from before a compaction, so it cannot repair the log. */
+static void a_deletion_that_only_the_backup_remembers_is_no_loss(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("compact,delete");
+    configure("remote.backup.history.ms", "3600000");
+    put("key", "old");
+    brokers_run(t, 2 * TARGET_MS);
+    fail_puts(".log");
+    put("key", "new");
+    brokers_run(t, 2 * TARGET_MS);
+    configure("remote.backup.target.ms", "3600000");
+    put("other", "kept");
+    struct sim_node *node = brokers_get(t, 1)->node;
+    sim_disk_fail(node, 1U << SIM_WRITE, "-checkpoint", 1, ERR_NO_SPACE, true);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){2}), KAFKA_NONE);
+    sim_disk_fail(node, 1U << SIM_WRITE, "__remote_log_metadata", 1, ERR_NO_SPACE, true);
+    brokers_run(t, 5000);
+    assert_int_equal(described()->log_start_offset, 2);
+    brokers_kill(t, 1);
+    sim_disk_heal(node);
+    tiered_set_outage(t, false);
+    brokers_start(t, 1);
+    brokers_run(t, 15000);
+    assert_int_equal(log_damage_count(leader()->log), 0);
+    assert_int_equal(log_start(leader()->log), 2);
+}
+
 static void deleted_records_and_topics_stay_for_the_history(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
@@ -1028,6 +1077,10 @@ int main(void)
         cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),
         cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
         cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
+        cmocka_unit_test_teardown(a_put_that_outlasts_the_history_leaves_no_description,
+                                  end_cluster),
+        cmocka_unit_test_teardown(a_deletion_that_only_the_backup_remembers_is_no_loss,
+                                  end_cluster),
         cmocka_unit_test_teardown(thinning_keeps_a_record_without_a_key, end_cluster),
         cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,
                                   end_cluster),

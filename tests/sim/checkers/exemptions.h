@@ -176,6 +176,8 @@
       "Clusters with one prefix share the ownership marker and the keys that test the store.")     \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
+    X(UNRECORDED_DELETION, EXCUSED,                                                                \
+      "Segments whose deletion reached neither the disk nor the store are reported as lost.")      \
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up recovery points before they expire.")               \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \

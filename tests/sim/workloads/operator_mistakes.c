@@ -5,7 +5,9 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/reads.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
@@ -291,19 +293,21 @@ static void replace_topic(struct mistaken_operator *self)
 }
 
 /* A full disk and a crash can undo an advance of the log start offset after the segments are gone.
- * If their copy is damaged, the leader reports a loss, and cannot extend its backup. */
+ * If the backup still names an unusable copy of them, the leader reports a loss. */
 static bool has_reported_loss(const struct mistaken_operator *self, const struct image_topic *topic)
 {
     const struct simulation *run = self->actor.simulation;
-    const struct object_damage *damage = &run->tiering->damage;
     const struct replica *leader =
         server_find_replica(&run->servers[topic->partitions[0]->leader - 1], topic->name, 0);
     const struct log_damage *range = leader != NULL && replica_log(leader) != NULL
                                          ? log_damage_from(replica_log(leader), 0)
                                          : NULL;
-    return range != NULL && range->state == LOG_DAMAGE_NO_COPY &&
-           ARRAY_ANY(object, damage->objects, damage->count,
-                     strstr(object->key, topic->name) != NULL);
+    if (range == NULL || !range->missing || range->state != LOG_DAMAGE_NO_COPY ||
+        leader->backup == NULL) {
+        return false;
+    }
+    int64_t described_start = tiered_partition_described_start(leader->backup);
+    return described_start >= 0 && described_start < range->next_offset;
 }
 
 static void step(struct actor *actor)
@@ -328,7 +332,7 @@ static void step(struct actor *actor)
         elect_uncleanly(self);
         return;
     }
-    if (run->recovering && exempt(EXEMPT_REPORTED_OBJECT_LOSS, has_reported_loss(self, topic))) {
+    if (run->recovering && exempt(EXEMPT_UNRECORDED_DELETION, has_reported_loss(self, topic))) {
         delete_topic(self, self->topic);
     }
     int32_t leader = run->recovering ? -1 : txn_leader(actor, self->topic, 0);
