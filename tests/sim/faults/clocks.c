@@ -195,5 +195,6 @@ int64_t clocks_latest_ms(const struct server *server, int64_t retention_ms)
     int64_t drift_ms =
         server->clock.years_ms > 0 || server->clock.misled_ms != 0 ? retention_ms / 10 : 0;
     int64_t wall_ms = env_wall_ms(env) - server->clock.years_ms + drift_ms;
+    wall_ms -= MIN(server->clock.minutes_ms, 0); /* Records also age while the clock is behind. */
     return env->trusted_clock != NULL ? MAX(wall_ms, env_expiry_ms(env)) : wall_ms;
 }
