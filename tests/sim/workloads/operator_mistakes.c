@@ -32,6 +32,7 @@ struct mistaken_operator {
     bool restores;
     bool has_checked_restore;
     int batch_records_max;
+    int pending_batches; /* These are written after a loss, even if the faults have ended. */
     int sent_count;
     int64_t acked_end;
 };
@@ -48,6 +49,7 @@ static void on_response(struct call *call, const struct client_result *result)
         result->error == ERR_NONE ? response->responses.items->partition_responses.items : NULL;
     if (in != NULL && in->error_code == KAFKA_NONE) {
         self->acked_end = in->base_offset + 1;
+        self->pending_batches -= self->pending_batches > 0;
     } else {
         sim_client_refresh_metadata(self->actor.client);
     }
@@ -196,7 +198,8 @@ static void remove_directories(void *ctx)
             sim_disk_remove(server->node, path);
         }
     }
-    self->batch_records_max = 1 << random_below(run, 6);
+    self->batch_records_max = 2 << random_below(run, 6);
+    self->pending_batches = (int)random_below(run, 8);
     if (random_chance(run, 60)) {
         faults_store_outage(run);
     }
@@ -335,8 +338,10 @@ static void step(struct actor *actor)
     if (run->recovering && exempt(EXEMPT_UNRECORDED_DELETION, has_reported_loss(self, topic))) {
         delete_topic(self, self->topic);
     }
-    int32_t leader = run->recovering ? -1 : txn_leader(actor, self->topic, 0);
-    if (leader >= 0 && self->acked_end > REPEATED_KEYS && random_chance(run, MISTAKE_PERCENT)) {
+    int32_t leader =
+        run->recovering && self->pending_batches == 0 ? -1 : txn_leader(actor, self->topic, 0);
+    if (leader >= 0 && self->pending_batches == 0 && self->acked_end > REPEATED_KEYS &&
+        random_chance(run, MISTAKE_PERCENT)) {
         make_mistake(self, leader);
     } else if (leader >= 0) {
         produce(self, leader);
