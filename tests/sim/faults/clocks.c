@@ -112,8 +112,10 @@ void clocks_on_start(struct server *server)
     struct simulation *run = server->simulation;
     /* A node needs its stored time to have a right one until it hears a peer. */
     bool is_restored = run->restoring && run->wiped == server;
+    bool has_never_stored = !server->clock.was_alone &&
+                            !sim_disk_exists(server->node, SERVER_METADATA_DIR "/.barnabas-clock");
     if (server->clock.years_ms < 0 &&
-        (is_restored || server->clock.data_losses != server->data_losses)) {
+        (is_restored || has_never_stored || server->clock.data_losses != server->data_losses)) {
         set_clock(server, server->clock.minutes_ms, 0);
     }
     if (run->clock_jumps && run->server_count == 1 && !run->recovering &&
