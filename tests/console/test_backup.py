@@ -129,7 +129,7 @@ class Backup(unittest.TestCase):
         old.close()
 
         self.assertIn("'other/' has no backup", new.run('backup list --source other/', 3))
-        self.assertRegex(new.run('backup list --source old/ --format csv'), r'orders,\S+,1,tiered,false\nscratch,\S+,2,none,false')
+        self.assertRegex(new.run('backup list --source old/ --format csv'), r'orders,\S+,1,tiered,false,\d+,\S+\nscratch,\S+,2,none,false')
         self.assertIn('has no topic odrers', new.run('backup restore odrers --source old/', 1))
         self.assertIn('2 are selected', new.run("backup restore '*' --source old/ --as x", 1))
         new.run('topic create orders 1 1')

@@ -22,7 +22,7 @@
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
     ACTION_GROUP_BYTES = 512,
-    ACTION_MAX_DETAILS = 12,
+    ACTION_MAX_DETAILS = 16,
     ACTION_MAX_REPLICAS = 32,
     ACTION_MAX_PARTITIONS = 1000000,
     /* The default number of partitions to change at a time. Cluster health is checked in
