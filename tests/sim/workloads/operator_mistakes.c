@@ -178,26 +178,27 @@ static void elect_uncleanly(struct mistaken_operator *self)
     call_send(call, cluster_any(), TIMEOUT_MS, 0);
 }
 
-/* Leaves only empty replicas, apart from those of brokers that are down. */
+/* Leaves only empty replicas. */
 static void remove_directories(void *ctx)
 {
     struct mistaken_operator *self = ctx;
     struct simulation *run = self->actor.simulation;
-    if (run->recovering || faults_is_protected(run, NULL)) {
+    if (run->recovering || run->servers_without_disks > 0 || faults_is_protected(run, NULL)) {
         return;
     }
     sim_note(run->sim, "the operator removes the directories of %s", self->topic);
     FOR_EACH_MUTABLE(server, run->servers, run->broker_count) {
-        const struct replica *replica = server_find_replica(server, self->topic, 0);
-        if (replica != NULL) {
+        for (int i = 0; i < 2; i++) {
             char path[64];
-            snprintf(path, sizeof path, "%s/%s-0", server_replica_dir(server, replica),
+            snprintf(path, sizeof path, "%s/%s-0", i == 0 ? SERVER_METADATA_DIR : SERVER_SECOND_DIR,
                      self->topic);
-            count_fault(run, FAULT_KILL);
-            server_crash(server, SIM_KILL);
-            sim_disk_remove(server->node, path);
+            if (sim_disk_exists(server->node, path)) {
+                server_crash(server, SIM_KILL);
+                sim_disk_remove(server->node, path);
+            }
         }
     }
+    count_fault(run, FAULT_KILL);
     self->batch_records_max = 2 << random_below(run, 6);
     self->pending_batches = (int)random_below(run, 8);
     if (random_chance(run, 60)) {
@@ -273,7 +274,7 @@ static void make_mistake(struct mistaken_operator *self, int32_t leader)
         delete_records(self, leader);
     } else if (what < 80) {
         delete_topic(self, self->topic);
-    } else if (what < 95 && (run->fault_kinds & (1U << FAULT_KILL))) {
+    } else if (run->fault_kinds != 0) {
         sim_at(run->sim, sim_now_us(run->sim), remove_directories, self);
     }
 }
