@@ -420,6 +420,10 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         bool is_saved =
             log_adopt_removal(repair->replica->log, repair->offset, part->removed_offset);
         repair->unanswered |= !is_saved;
+        /* A backup with these batches also needs the records that have superseded theirs. */
+        if (repair->replica->backup != NULL) {
+            log_adopt_mapped_offset(repair->replica->log, repair->offset, part->clean_offset);
+        }
         (is_saved ? log_repair
                   : log_repair_exactly)(repair->replica->log, repair->offset, part->records.data,
                                         size_before_divergence(repair, part), on_repaired, repair);

@@ -629,6 +629,31 @@ static void a_deletion_that_only_the_backup_remembers_is_no_loss(void **state UN
     assert_int_equal(log_start(leader()->log), 2);
 }
 
+static void a_repair_from_a_compacted_replica_loses_no_key(void **state UNUSED)
+{
+    char path[128];
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("compact");
+    int id = brokers_leader(t, "t");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, arena_printf(&arena, "%d", id),
+                       "log.cleaner.backoff.ms", "3600000");
+    fail_puts(".log");
+    brokers_run(t, 1000);
+    for (int i = 0; i < 2; i++) {
+        put("replaced", "value");
+        brokers_run(t, 2 * TARGET_MS);
+    }
+    assert_int_equal(log_mapped_offset(leader()->log), 0);
+    assert_true(brokers_segment(t, id, "t", path, sizeof path));
+    assert_true(sim_disk_flip(brokers_get(t, id)->node, path, BATCH_HEADER_BYTES + 8, 0xff));
+    fail_puts("/00000000000000000001-");
+    brokers_run(t, 60000);
+    assert_true(described()->end_offset == 0 || backup_contains("replaced"));
+    tiered_set_outage(t, false);
+    brokers_run(t, 60000);
+    assert_true(backup_contains("replaced"));
+}
+
 static void deleted_records_and_topics_stay_for_the_history(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
@@ -1077,6 +1102,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),
         cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
         cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
+        cmocka_unit_test_teardown(a_repair_from_a_compacted_replica_loses_no_key, end_cluster),
         cmocka_unit_test_teardown(a_put_that_outlasts_the_history_leaves_no_description,
                                   end_cluster),
         cmocka_unit_test_teardown(a_deletion_that_only_the_backup_remembers_is_no_loss,

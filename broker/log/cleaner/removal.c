@@ -227,6 +227,15 @@ int64_t log_mapped_offset(const struct log *log)
     return offset > 1 ? min_i64(offset, log->assigned) : 0;
 }
 
+void log_adopt_mapped_offset(struct log *log, int64_t offset, int64_t clean_offset)
+{
+    struct removal_record record = state_of(log)->record;
+    if (clean_offset > offset + 1) {
+        record.mapped_offset = max_i64(record.mapped_offset, min_i64(clean_offset, log->assigned));
+        update_record(log, &record);
+    }
+}
+
 int64_t log_keyless_end(const struct log *log)
 {
     return max_i64(state_of(log)->keyless_end, log->removal.copied_clean_offset);

@@ -22,6 +22,9 @@ int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever remo
 
 /* Compaction may have removed records because of later ones below this offset, or is about to. */
 int64_t log_mapped_offset(const struct log *log);
+/* Raises that offset before a repair at `offset` from a log that is compacted up to `clean_offset`.
+ */
+void log_adopt_mapped_offset(struct log *log, int64_t offset, int64_t clean_offset);
 /* Below this offset, compaction may have dropped records without a key, which nothing supersedes.
  * That is assumed of all compactions by an earlier process or by the source of a copy. */
 int64_t log_keyless_end(const struct log *log);
