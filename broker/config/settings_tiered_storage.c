@@ -43,7 +43,7 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.backup.target.ms", LONG, "-1", -1, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "The backup target of the topics that have none of their own, at least 300000. A value "
-           "of -1 sets no target. All brokers and controllers must have the same value."),
+           "of -1 sets no target. It can only be set dynamically, for the whole cluster."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),

@@ -116,9 +116,14 @@ enum err tiered_topic_config_check_change(const struct topic_settings *before,
 
 enum err tiered_topic_config_check_defaults(const struct broker_settings *bs, struct err_text *text)
 {
-    struct topic_settings target = {.backup_target_ms =
-                                        settings_long(bs->values, "remote.backup.target.ms")};
-    RETURN_IF_ERROR(tiered_topic_config_check(bs, &target, text));
+    struct setting_info target;
+    if (settings_info_of(bs->values, "remote.backup.target.ms", &target) &&
+        strcmp(target.text, "-1") != 0) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "remote.backup.target.ms cannot be set for one node: remove it, and run "
+                        "`barnabas cluster alter-config remote.backup.target.ms=%s`",
+                        target.text);
+    }
     if (!is_system_enabled(bs)) {
         return ERR_NONE;
     }

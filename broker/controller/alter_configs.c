@@ -1,6 +1,7 @@
 /* IncrementalAlterConfigs (KIP-339), and AlterConfigs, which replaces all settings of a resource.
  * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
  * request, then an invalid value, then a missing topic. */
+#include "broker/controller/backup_rows.h"
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/group_config_limit.h"
 #include "broker/controller/policies.h"
@@ -33,6 +34,7 @@ enum kafka_error config_check(const struct controller *controller, enum image_re
                         "metadata.version=30",
                         key);
     }
+    RETURN_IF_ERROR(backup_rows_check_config(controller, type, name, key, value, text));
     enum kafka_error error = elr_check_config(controller->image, type, name, key, value, text);
     if (error != 0 || hooks->check == NULL) {
         return error;
@@ -386,6 +388,8 @@ static enum kafka_error delete_omitted_configs(struct change *change)
         }
         RETURN_IF_ERROR(elr_check_config(change->controller->image, change->type, change->name, key,
                                          NULL, &change->text));
+        RETURN_IF_ERROR(backup_rows_check_config(change->controller, change->type, change->name,
+                                                 key, NULL, &change->text));
         add_change(change, key, NULL);
     }
     return 0;

@@ -6,17 +6,20 @@
 #include "broker/controller/backup_rows.h"
 
 #include "broker/config/broker_config.h"
+#include "broker/config/tiered_topic_config.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
+#include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/purge_backup.h"
 
 enum { PRUNED_BACKUPS_MAX = 2000, NAMED_BORROWERS_MAX = 20 };
 
-static int64_t backup_default_ms(const struct controller *controller, const char *name)
+static int64_t default_history_ms(const struct controller *controller)
 {
+    const char *name = "remote.backup.history.ms";
     const struct broker_settings *settings = controller->config.settings;
     return settings != NULL && settings_has_value(settings->values, name)
                ? settings_long(settings->values, name)
@@ -28,7 +31,7 @@ bool backup_rows_has_target(const struct controller *controller, const struct im
     return internal_topic_by_name(topic->name) == NULL &&
            strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) != 0 &&
            backups_target_ms(image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name),
-                             backup_default_ms(controller, "remote.backup.target.ms")) > 0;
+                             backups_default_target_ms(controller->image)) > 0;
 }
 
 int64_t backup_rows_history_ms(const struct controller *controller, const struct image_topic *topic)
@@ -36,8 +39,65 @@ int64_t backup_rows_history_ms(const struct controller *controller, const struct
     const struct image *image = controller->image;
     return backup_rows_has_target(controller, topic)
                ? backups_history_ms(image, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name),
-                                    backup_default_ms(controller, "remote.backup.history.ms"))
+                                    default_history_ms(controller))
                : 0;
+}
+
+static bool is_config_true(const struct image_configs *configs, const char *name)
+{
+    const char *value = image_configs_value(configs, name);
+    return value != NULL && strcasestr(value, "true") != NULL;
+}
+
+/* Applies the rules for a topic's own target to the topics that inherit the default. */
+static enum kafka_error check_inheriting_topics(const struct controller *controller,
+                                                bool has_target, struct err_text *text)
+{
+    FOR_EACH_TOPIC(topic, controller->image) {
+        const struct image_configs *configs =
+            image_configs(controller->image, IMAGE_RESOURCE_TOPIC, topic->name);
+        if (image_configs_value(configs, "remote.backup.target.ms") != NULL) {
+            continue;
+        }
+        if (has_target && is_config_true(configs, "remote.log.copy.disable")) {
+            return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                            "topic %s has remote.log.copy.disable=true, so it cannot be backed up; "
+                            "first give it remote.backup.target.ms=-1",
+                            topic->name);
+        }
+        if (!has_target && backup_rows_has_target(controller, topic) &&
+            !is_config_true(configs, "remote.storage.enable") &&
+            !is_config_true(configs, "remote.log.delete.on.disable")) {
+            return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                            "removing the default of remote.backup.target.ms deletes the backups "
+                            "of topics such as %s; give each its own target, or confirm that with "
+                            "its remote.log.delete.on.disable=true",
+                            topic->name);
+        }
+    }
+    return KAFKA_NONE;
+}
+
+enum kafka_error backup_rows_check_config(const struct controller *controller,
+                                          enum image_resource type, const char *name,
+                                          const char *key, const char *value, struct err_text *text)
+{
+    if (type != IMAGE_RESOURCE_BROKER || strcmp(key, "remote.backup.target.ms") != 0) {
+        return KAFKA_NONE;
+    }
+    if (name[0] != '\0') {
+        return value == NULL
+                   ? KAFKA_NONE
+                   : ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                              "%s cannot be set for one broker; set it for the cluster", key);
+    }
+    struct topic_settings topic = {.backup_target_ms =
+                                       value != NULL ? strtoll(value, NULL, 10) : -1};
+    if (controller->config.settings != NULL &&
+        tiered_topic_config_check(controller->config.settings, &topic, text) != ERR_NONE) {
+        return KAFKA_INVALID_CONFIG;
+    }
+    return check_inheriting_topics(controller, topic.backup_target_ms > 0, text);
 }
 
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
@@ -137,6 +197,26 @@ static enum kafka_error check_purge(const struct controller *controller,
     return KAFKA_NONE;
 }
 
+/* A purge of fewer points must not cancel one that an offline partition has yet to apply. The
+ * requests are by descending time, so those that erase the most stay within the limit. */
+static void keep_earlier_purges(const struct image *image, const struct uuid *id,
+                                struct stored_purge *row, struct arena *arena)
+{
+    struct stored_purge old;
+    if (!stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), arena,
+                         &old)) {
+        return;
+    }
+    struct stored_purge_request last = {old.metadata_offset, old.before_ms};
+    ITEMS_RESERVE(arena, row->earlier, BACKUP_EARLIER_PURGES_MAX);
+    for (int32_t i = 0; i <= old.earlier.count && i < BACKUP_EARLIER_PURGES_MAX; i++) {
+        struct stored_purge_request purge = i < old.earlier.count ? old.earlier.items[i] : last;
+        if (purge.before_ms > row->before_ms) {
+            row->earlier.items[row->earlier.count++] = purge;
+        }
+    }
+}
+
 void purge_backup_handle(struct controller *controller, struct api_call *call,
                          struct record_list *records)
 {
@@ -151,7 +231,8 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
         purge_backup_reject(call, error, arena_strdup(call->arena, text.text));
         return;
     }
-    struct stored_purge row = {image_offset(image) + 1, request->before_ms};
+    struct stored_purge row = {image_offset(image) + 1, .before_ms = request->before_ms};
+    keep_earlier_purges(image, &topic->id, &row, call->arena);
     backups_index_sources(&controller->restore_sources, image);
     response->metadata_offset = row.metadata_offset;
     response->borrowers = wire_str(backup_rows_name_borrowers(

@@ -10,6 +10,12 @@ bool backup_rows_has_target(const struct controller *controller, const struct im
  */
 int64_t backup_rows_history_ms(const struct controller *controller,
                                const struct image_topic *topic);
+/* Checks a change of the cluster's default target, and accepts any other config. `value` is NULL
+ * for a removal. Returns INVALID_CONFIG and sets `text` if the change is refused. */
+enum kafka_error backup_rows_check_config(const struct controller *controller,
+                                          enum image_resource type, const char *name,
+                                          const char *key, const char *value,
+                                          struct err_text *text);
 /* Adds the one record that keeps those points. The table must have room. */
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
                               struct record_list *records);

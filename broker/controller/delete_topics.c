@@ -131,12 +131,15 @@ static void delete_one(struct controller *controller, struct api_call *call, int
         return;
     }
     struct err_text text;
-    enum kafka_error error = mutation_quota_charge(call, topic->partition_count, &text);
+    deletion->budget.remaining = requested_count(call) - deletion->handled;
+    enum kafka_error error =
+        deleted_topics_check(controller, topic, &deletion->budget, records, &text);
+    error =
+        error != KAFKA_NONE ? error : mutation_quota_charge(call, topic->partition_count, &text);
     if (error != 0) {
         add_result(call, name, &topic->id, error, arena_strdup(call->arena, text.text));
         return;
     }
-    deletion->budget.remaining = requested_count(call) - deletion->handled;
     (void)deleted_topics_add(controller, call, topic, &deletion->budget, records);
     add_result(call, name, &topic->id, 0, NULL);
 }

@@ -40,6 +40,7 @@ enum {
     /* A deletion and an undelete must each fit in one metadata batch. */
     HELD_PARTITIONS_MAX = 15000,
     HOLD_BATCH_BYTES_MAX = 4 << 20,
+    BACKUP_BATCH_BYTES_MAX = 6 << 20,
     /* STORED_HELD_PARTS has this many times the rows of STORED_HELD_TOPICS. With less than
      * SPARE_PARTS free in either, in that unit, topics are purged until KEPT_PARTS are in use. */
     PARTS_PER_TOPIC = 4,
@@ -152,21 +153,30 @@ static int64_t count_records_left(const struct hold_budget *budget,
            (int64_t)records->count - 1;
 }
 
-/* Returns false if the topic has recovery points to keep, but there is no room for their row. */
-static bool keep_backup(const struct controller *controller, const struct image_topic *topic,
-                        struct hold_budget *budget, struct record_list *records)
+enum kafka_error deleted_topics_check(const struct controller *controller,
+                                      const struct image_topic *topic,
+                                      const struct hold_budget *budget,
+                                      const struct record_list *records, struct err_text *text)
 {
     if (backup_rows_history_ms(controller, topic) == 0) {
-        return true;
+        return KAFKA_NONE;
     }
-    if (budget->backups >= stored_table_room(controller->image, STORED_DELETED_BACKUPS) ||
-        count_records_left(budget, records) < 0 ||
-        records->out.bytes.size >= HOLD_BATCH_BYTES_MAX) {
-        return false;
+    if (budget->backups >= stored_table_room(controller->image, STORED_DELETED_BACKUPS)) {
+        return ERR_FAIL(
+            text, KAFKA_POLICY_VIOLATION,
+            "the cluster keeps the recovery points of too many deleted topics; erase some with "
+            "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0",
+            topic->name);
     }
-    budget->backups++;
-    backup_rows_keep_deleted(controller, topic, records);
-    return true;
+    if (count_records_left(budget, records) <=
+            held_topic_was_undeleted(controller->image, &topic->id) ||
+        records->out.bytes.size >= BACKUP_BATCH_BYTES_MAX) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "the request deletes too many topics to keep the recovery points of %s; "
+                        "delete it in another request",
+                        topic->name);
+    }
+    return KAFKA_NONE;
 }
 
 static bool hold_topic(struct controller *controller, const struct api_call *call,
@@ -222,13 +232,15 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     if (held_topic_was_undeleted(controller->image, &topic->id)) {
         stored_table_delete(records, STORED_UNDELETED, UUID_TEXT(&topic->id));
     }
-    bool has_kept_backup = keep_backup(controller, topic, budget, records);
+    if (backup_rows_history_ms(controller, topic) > 0) {
+        budget->backups++;
+        backup_rows_keep_deleted(controller, topic, records);
+    }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
-    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s%s", topic->name,
+    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s", topic->name,
                      (int)topic->partition_count,
-                     is_held != should_hold ? "; too many were deleted at once to hold it" : "",
-                     has_kept_backup ? "" : "; too many were deleted to keep its recovery points");
+                     is_held != should_hold ? "; too many were deleted at once to hold it" : "");
     return is_held;
 }
 
@@ -411,7 +423,12 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
     const struct image_topic *live =
         name != NULL ? image_topic_by_name(controller->image, name) : NULL;
     response->retention_ms = hold_time_ms(controller, live);
-    response->backup_history_ms = live != NULL ? backup_rows_history_ms(controller, live) : 0;
+    /* A broker of another release would delete the objects when the hold ends. */
+    bool is_mixed =
+        mixed_cluster_find_node(controller->image, &controller->writer, controller->config.node_id,
+                                BARNABAS_LEVEL_VERSIONED_ROWS) >= 0;
+    response->backup_history_ms =
+        live != NULL && !is_mixed ? backup_rows_history_ms(controller, live) : 0;
     int64_t limit_ms = hold_limit_ms(controller);
     struct held_list list = list_held(controller->image, call->arena);
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
@@ -578,9 +595,12 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                         "%d of the %d partition(s) of %s have no complete replica left; allow lost "
                         "partitions to undelete the rest",
                         (int)count_lost(image, &state), (int)topic->partition_count, name);
-    } else if (successor != NULL && (!controller->config.delete_topic_enable ||
-                                     !deleted_topics_add(controller, call, successor,
-                                                         &(struct hold_budget){0}, records))) {
+    } else if (successor != NULL &&
+               (!controller->config.delete_topic_enable ||
+                deleted_topics_check(controller, successor, &(struct hold_budget){0}, records,
+                                     NULL) != KAFKA_NONE ||
+                !deleted_topics_add(controller, call, successor, &(struct hold_budget){0},
+                                    records))) {
         REFUSE_UNDELETE(call, INVALID_REQUEST,
                         "the newer topic %s cannot be held, so it is not replaced; delete it first",
                         name);

@@ -12,7 +12,14 @@ struct hold_budget {
     int32_t remaining;
 };
 
-/* Adds the records and the audit line that delete a topic. Returns true if its data is held. */
+/* Returns POLICY_VIOLATION, and sets `text`, if there is no room to keep the topic's recovery
+ * points. */
+enum kafka_error deleted_topics_check(const struct controller *controller,
+                                      const struct image_topic *topic,
+                                      const struct hold_budget *budget,
+                                      const struct record_list *records, struct err_text *text);
+/* Adds the records and the audit line that delete a checked topic. Returns true if its data is
+ * held. */
 bool deleted_topics_add(struct controller *controller, const struct api_call *call,
                         const struct image_topic *topic, struct hold_budget *budget,
                         struct record_list *records);

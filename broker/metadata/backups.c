@@ -13,6 +13,11 @@ int64_t backups_target_ms(const struct image_configs *configs, int64_t default_m
     return target_ms > 0 ? target_ms : -1;
 }
 
+int64_t backups_default_target_ms(const struct image *image)
+{
+    return backups_target_ms(image_configs(image, IMAGE_RESOURCE_BROKER, ""), -1);
+}
+
 int64_t backups_history_ms(const struct image *image, const struct image_configs *configs,
                            int64_t default_ms)
 {

@@ -7,6 +7,9 @@
 
 #include "broker/metadata/stored_tables.h"
 
+/* Returns the cluster's remote.backup.target.ms, or -1. No node may have its own, because a topic
+ * without a target can lose its backup. */
+int64_t backups_default_target_ms(const struct image *image);
 /* These return a topic's effective remote.backup.target.ms (-1 for none) and
  * remote.backup.history.ms. `configs` may be NULL. `default_ms` is the broker setting, or -1. */
 int64_t backups_target_ms(const struct image_configs *configs, int64_t default_ms);

@@ -442,6 +442,10 @@ static void begin_history(struct description_task *task)
         if ((*segment)->state != REMOTE_COPY_STARTED &&
             (*segment)->upload_epoch != content->first_epoch &&
             !borrowing_is_borrowed(partition->remote, *segment)) {
+            content->has_lost_points |=
+                (*segment)->state == REMOTE_DELETE_STARTED ||
+                remote_segment_valid_end(*segment, tier_lineage(partition)) <=
+                    (*segment)->end_offset;
             known.archived_segments.items[known.archived_segments.count++] =
                 (struct backup_partition_reference){(*segment)->id,
                                                     .size_bytes = (*segment)->size_bytes};

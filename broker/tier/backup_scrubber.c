@@ -285,7 +285,8 @@ struct backup_health tiered_partition_backup_health(const struct tiered_partitio
         .unknown_objects = check->unknown_objects,
         .is_history_at_risk = partition->tier->has_older_broker && description->content.has_target};
     FOR_EACH_ITEM(archive, description->content.archives) {
-        if (archive->precedes_loss) {
+        if (archive->precedes_loss &&
+            (health.loss_point_ms == 0 || archive->time_ms < health.loss_point_ms)) {
             health.loss_point_ms = archive->time_ms;
             health.loss_start_offset = archive->log_start_offset;
             health.loss_end_offset = archive->end_offset;

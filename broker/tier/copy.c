@@ -423,8 +423,9 @@ void copy_review(struct tiered_partition *partition, const struct upload_plan *p
         struct err_text text;
         err_set(&text,
                 "cannot copy more segments: the partition has %zu small remote segments, and "
-                "their metadata is short of memory. Raise segment.bytes and segment.ms and lower "
-                "the retention, or raise client.memory.max.bytes",
+                "their metadata is short of memory. Raise segment.bytes, segment.ms and "
+                "remote.backup.target.ms, and lower the retention and remote.backup.history.ms, or "
+                "raise client.memory.max.bytes",
                 partition->remote->segment_count);
         tiered_partition_fail(partition, &partition->copy_backoff, &text);
     } else if (partition->copy == NULL) {

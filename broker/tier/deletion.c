@@ -192,6 +192,11 @@ static void on_states_written(struct segment_deletion *deletion)
         return;
     }
     ASSERT(deletion->step == DELETION_STARTING && deletion->pending_writes == 0);
+    /* A restore may have begun since the segments were chosen. */
+    struct lent_range lent = references_lent_range(deletion->partition);
+    FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
+        item->keeps_objects |= borrowing_is_lent(lent, item->segment);
+    }
     struct delete_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->deletion = deletion;
     task->log = deletion->partition->remote;
@@ -278,14 +283,15 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
-/* To a replaced leader of a mirrored log, copies that its successor describes can look outdated.
- */
+/* A replaced leader does not know its successor's recovery points, and in a mirrored log, copies
+ * that the successor describes can look outdated to it. */
 static bool may_have_successors_copy(const struct segment_deletion *deletion)
 {
     const struct tiered_partition *partition = deletion->partition;
     return ARRAY_ANY(item, deletion->items, deletion->count,
-                     item->segment->end_offset >= log_start(partition->log)) &&
-           tier_mode_mirrors_log(partition->mode);
+                     item->segment->state == REMOTE_DELETE_STARTED ||
+                         (item->segment->end_offset >= log_start(partition->log) &&
+                          tier_mode_mirrors_log(partition->mode)));
 }
 
 static void start_deletion(struct segment_deletion *deletion)

@@ -23,8 +23,7 @@ static bool has_too_many_segments(const struct tiered_partition *partition)
     enum { FEW_SEGMENTS = 100, SMALL_SEGMENT_BYTES = 16 << 20 };
     const struct memory_account *account = memory_unowned(partition->tier->env);
     int64_t count = (int64_t)partition->remote->segment_count;
-    return count >= FEW_SEGMENTS &&
-           partition->remote->finished_bytes / count < SMALL_SEGMENT_BYTES &&
+    return count >= FEW_SEGMENTS && partition->remote->stored_bytes / count < SMALL_SEGMENT_BYTES &&
            !memory_has_room(account, MEMORY_REMOTE_SEGMENTS,
                             memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
 }

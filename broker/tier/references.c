@@ -16,6 +16,24 @@ int64_t tier_history_ms(const struct tier *tier, const struct image_configs *con
                               settings_has_value(values, name) ? settings_long(values, name) : -1);
 }
 
+/* A line that is only missing from this broker's file must not shorten the history. */
+static void keep_file_history(const struct tiered_partition *partition,
+                              struct history_policy *policy)
+{
+    const struct tier *tier = partition->tier;
+    const char *name = "remote.backup.history.ms";
+    struct setting_info info;
+    bool is_found = settings_info_of(tier->config.settings->values, name, &info);
+    ASSERT(is_found);
+    policy->file_history_ms =
+        info.text != NULL ? strtoll(info.text, NULL, 10)
+                          : MIN(partition->description->content.file_history_ms, INT64_MAX / 4);
+    if (info.effective_text == NULL && image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC,
+                                                          partition->remote->topic, name) == NULL) {
+        policy->history_ms = MAX(policy->history_ms, policy->file_history_ms);
+    }
+}
+
 struct history_policy references_history_policy(const struct tiered_partition *partition)
 {
     const struct tier *tier = partition->tier;
@@ -27,7 +45,7 @@ struct history_policy references_history_policy(const struct tiered_partition *p
         (void)stored_row_read(stored_table_find(image, STORED_BACKUP_PURGES, UUID_TEXT(id)), &arena,
                               &purge);
     }
-    return (struct history_policy){
+    struct history_policy policy = {
         .history_ms = tier_history_ms(
             tier, image_configs(image, IMAGE_RESOURCE_TOPIC, partition->remote->topic)),
         .expiry_ms = env_expiry_ms(tier->env),
@@ -36,6 +54,12 @@ struct history_policy references_history_policy(const struct tiered_partition *p
         .purge_before_ms = purge.before_ms,
         .is_being_restored =
             backups_is_source(&tier->restore_sources, id) && backups_is_being_restored(image, id)};
+    for (int32_t i = 0;
+         policy.purge_offset > 0 && i < MIN(purge.earlier.count, BACKUP_EARLIER_PURGES_MAX); i++) {
+        policy.earlier_purges[i] = purge.earlier.items[i];
+    }
+    keep_file_history(partition, &policy);
+    return policy;
 }
 
 static void widen_lent_range(void *ctx, const struct borrower *borrower)

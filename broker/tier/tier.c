@@ -165,7 +165,7 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
-    tier->default_target_ms = settings_long(values, "remote.backup.target.ms");
+    tier->default_target_ms = backups_default_target_ms(tier->config.image);
     tier->copier.slots.limit =
         (int32_t)memory_plan_value(tier->config.settings, PLANNED_COPIER_THREADS);
     tier->deletions.limit =

@@ -191,7 +191,7 @@ struct tier {
     /* The cluster's id in descriptions and ownership markers. The first image sets it. It has a
      * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
     char backup_id[80];
-    _Atomic int64_t default_target_ms; /* The broker setting, for jobs. */
+    _Atomic int64_t default_target_ms; /* The image's, for jobs. */
     struct restore_sources restore_sources;
     _Atomic bool needs_plain_descriptions; /* See this field in `storage`. */
     bool has_older_broker; /* One of Apache Kafka or of release 0.10.0 is registered. */
@@ -313,7 +313,7 @@ void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
  * thread. */
 int64_t tier_backup_target_ms(const struct tier *tier, const struct image_configs *configs);
 int64_t tier_history_ms(const struct tier *tier, const struct image_configs *configs);
-/* Requires that the partition's topic exists. */
+/* Requires a loaded description. */
 struct history_policy references_history_policy(const struct tiered_partition *partition);
 struct lent_range references_lent_range(const struct tiered_partition *partition);
 

@@ -70,7 +70,7 @@ static inline bool backup_check_needs_attention(enum backup_check_state state, i
 
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };
 
-enum { BACKUP_MAX_PROBLEMS = 20 };
+enum { BACKUP_MAX_PROBLEMS = 20, BACKUP_EARLIER_PURGES_MAX = 8 };
 
 /* As the id of a checkpoint: no saved offsets are old enough, so the groups start again. */
 enum { BACKUP_NO_CHECKPOINT = -1 };

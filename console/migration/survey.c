@@ -300,7 +300,7 @@ static void check_blocked_users(const struct survey *s)
 
 static void check_held_topics(const struct survey *s)
 {
-    struct list_deleted_topics_request body = {WIRE_STR_NULL};
+    struct list_deleted_topics_request body = {WIRE_STR_NULL, .includes_backups = true};
     struct list_deleted_topics_response response;
     read_listing(s, "deleted topics", WIRE_LIST_DELETED_TOPICS, &body, KAFKA_UNSUPPORTED_VERSION,
                  &response);

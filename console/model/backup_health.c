@@ -26,7 +26,11 @@ struct topic_backup_health backup_health_of(const struct model_topic *t)
         sum.unknown_objects += MIN(MAX(h->unknown_objects, 0), INT32_MAX);
         sum.is_history_at_risk |= h->is_history_at_risk;
         sum.worst = h->state > worst->state ? p : sum.worst;
-        sum.lost = h->loss_point_ms > health_of(sum.lost)->loss_point_ms ? p : sum.lost;
+        /* The oldest loss comes first, because a purge also gives up all earlier points. */
+        if (h->loss_point_ms > 0 &&
+            (sum.lost == NULL || h->loss_point_ms < health_of(sum.lost)->loss_point_ms)) {
+            sum.lost = p;
+        }
         sum.lost_count += h->loss_point_ms > 0;
     }
     return sum;

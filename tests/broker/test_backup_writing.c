@@ -11,7 +11,8 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
-#include "broker/controller/controller_internal.h"
+#include "common/wire/messages/purge_backup.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
@@ -679,6 +680,58 @@ static void deleted_records_and_topics_stay_for_the_history(void **state UNUSED)
     assert_null(described());
 }
 
+static void a_second_purge_does_not_cancel_the_first(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "3600000");
+    brokers_produce(t, "t", 1);
+    brokers_run(t, TARGET_MS);
+    fail_puts(BACKUP_FOLDER);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){1}), KAFKA_NONE);
+    struct txn_fixture f = {.cluster = t};
+    for (int i = 0; i < 2; i++) {
+        struct purge_backup_request purge = {leader()->key.topic_id,
+                                             .before_ms = i == 0 ? INT64_MAX : 1};
+        call_leader(&f, "t", WIRE_PURGE_BACKUP, 0, &purge);
+    }
+    arena_free(&f.arena);
+    brokers_run(t, TARGET_MS);
+    tiered_set_outage(t, false);
+    tiered_await_objects(t, 0);
+}
+
+static void a_deletion_needs_room_for_its_recovery_points(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    const struct controller *controller = brokers_get(t, 1)->broker->controller;
+    struct hold_budget full = {.backups = stored_table_defs[STORED_DELETED_BACKUPS].rows_max};
+    for (int has_history = 0; has_history < 2; has_history++) {
+        assert_int_equal(deleted_topics_check(controller,
+                                              image_topic_by_name(controller->image, "t"), &full,
+                                              &(struct record_list){0}, NULL),
+                         has_history ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
+        configure("remote.backup.history.ms", "1");
+    }
+}
+
+static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
+{
+    enum { TWO_WEEKS_MS = 1209600000 };
+    t = tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.target.min.ms=1", NULL});
+    create_untiered_topic("delete");
+    leader()->backup->description->content.file_history_ms =
+        TWO_WEEKS_MS; /* An earlier leader's. */
+    brokers_produce(t, "t", 1);
+    brokers_run(t, TARGET_MS);
+    assert_int_equal(described()->file_history_ms, TWO_WEEKS_MS);
+    assert_int_equal(references_history_policy(leader()->backup).history_ms, TWO_WEEKS_MS);
+    configure("remote.backup.history.ms", "1");
+    brokers_run(t, 1000);
+    assert_int_equal(references_history_policy(leader()->backup).history_ms, 1);
+}
+
 static void only_a_new_cluster_has_a_history_by_default(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
@@ -1113,6 +1166,9 @@ int main(void)
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
+        cmocka_unit_test_teardown(a_deletion_needs_room_for_its_recovery_points, end_cluster),
+        cmocka_unit_test_teardown(a_file_without_the_history_does_not_shorten_it, end_cluster),
         cmocka_unit_test_teardown(deleted_records_and_topics_stay_for_the_history, end_cluster),
         cmocka_unit_test_teardown(only_a_new_cluster_has_a_history_by_default, end_cluster),
         cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),

@@ -122,8 +122,9 @@ class RecoveryPoints(unittest.TestCase):
         self.command('topic purge orders --confirm orders')
         self.cluster.until('the erasure', lambda: not self.stores('first'))
         self.assertTrue(self.stores('second'))
-        self.assertIn('--confirm', self.command('cluster alter-config remote.backup.target.ms=-1', 1))
-        self.assertIn('at least', self.command('cluster alter-config remote.backup.target.ms=0', 1))
+        self.assertIn('topics such as orders', self.command('cluster alter-config remote.backup.target.ms --confirm cluster', 1))
+        self.assertIn('must be at least', self.command('cluster alter-config remote.backup.target.ms=0 --confirm cluster', 1))
+        self.assertIn('for one broker', self.command('broker alter-config 1 remote.backup.target.ms=1h', 1))
 
     def test_a_purge_spares_borrowed_segments(self):
         records = self.fill('orders', TIERED, 'a', 'b')

@@ -192,7 +192,9 @@ void backup_history_prepend(struct backup_partition *to, const struct backup_par
 
 static bool is_purged(const struct history_policy *policy, int64_t metadata_offset, int64_t time_ms)
 {
-    return metadata_offset < policy->purge_offset && time_ms < policy->purge_before_ms;
+    return (metadata_offset < policy->purge_offset && time_ms < policy->purge_before_ms) ||
+           ARRAY_ANY(purge, policy->earlier_purges, BACKUP_EARLIER_PURGES_MAX,
+                     metadata_offset < purge->metadata_offset && time_ms < purge->before_ms);
 }
 
 static bool is_past_history(const struct history_policy *policy, int64_t replaced_ms)
@@ -439,7 +441,8 @@ static void update_references(const struct backup_partition *old, struct backup_
         const struct backup_partition_reference *known = backup_history_find(before, &segment->id);
         segment->first_generation = known != NULL ? known->first_generation : next->generation;
     }
-    ITEMS_RESERVE(arena, next->archived_segments, old->archived_segments.count + before.count);
+    ITEMS_RESERVE(arena, next->archived_segments,
+                  old->archived_segments.count + old->segments.count);
     FOR_EACH_ITEM(reference, old->archived_segments) {
         add_if_archived(next, *reference);
     }
@@ -461,7 +464,9 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
     struct backup_partition *archive = NULL;
     next->generation = old->generation;
     next->first_epoch = old->first_epoch;
+    next->file_history_ms = policy->file_history_ms;
     next->unread_since_ms = keeps_unread(policy, old) ? old->unread_since_ms : 0;
+    next->has_lost_points = old->has_lost_points && next->unread_since_ms > 0;
     ITEMS_RESERVE(arena, next->archives, old->archives.count + 1);
     FOR_EACH_ITEM(entry, old->archives) {
         if (keeps_archive(policy, entry)) {

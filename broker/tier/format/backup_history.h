@@ -5,6 +5,7 @@
 
 #include "common/wire/backup.h"
 #include "common/wire/messages/backup_description.h"
+#include "common/wire/messages/stored_values.h"
 
 /* The generation of whatever was in the store before the history began. */
 enum { BACKUP_UNREAD_GENERATION = -1 };
@@ -16,8 +17,10 @@ struct history_policy {
     /* A purge gives up the points from before this metadata offset and this time. 0 if none. */
     int64_t purge_offset;
     int64_t purge_before_ms;
-    int64_t keyless_end;    /* See log_keyless_end(). Thinning must not drop such records. */
-    bool is_being_restored; /* A restore may be reading any point, so none is given up. */
+    struct stored_purge_request earlier_purges[BACKUP_EARLIER_PURGES_MAX]; /* Zeroed if unused. */
+    int64_t file_history_ms; /* For that field of the description. */
+    int64_t keyless_end;     /* See log_keyless_end(). Thinning must not drop such records. */
+    bool is_being_restored;  /* A restore may be reading any point, so none is given up. */
 };
 
 /* Gives `next`, which has only a new newest point, the history of its predecessor `old`. That has a

@@ -220,6 +220,11 @@ static int32_t choose_generation(const struct backup_partition *history, int64_t
         return history->partition_count > 0 && is_cut_short(history, &all[index - 1]) ? index - 1
                                                                                       : index;
     }
+    /* The next leader's clock may have been behind, and must not hide the point before a loss. */
+    int32_t exact = FIND_INDEX(i, index, all[i].precedes_loss && all[i].time_ms == at_ms);
+    if (exact >= 0) {
+        return exact;
+    }
     if (history->partition_count > 0 ? backup_history_point(history, 0).time_ms <= at_ms
                                      : all[index - 1].replaced_ms <= at_ms) {
         return index;

@@ -75,6 +75,13 @@ static enum err scrub_description(struct scrub_run *run, struct backup_names *na
                                  stored.end_offset != written->end_offset)) {
         e = ERR_FAIL(run->text, ERR_NOT_FOUND, "%s lacks the newest description", folder);
     }
+    if (written->has_lost_points) {
+        note_problem(scrub, written->unread_since_ms,
+                     arena_printf(scrub->arena,
+                                  "a new leader found no description in %s, so earlier recovery "
+                                  "points may be missing",
+                                  folder));
+    }
     scrub->needs_rewrite = e != ERR_NONE;
     return note_result(run, NEWEST_POINT_MS, e);
 }

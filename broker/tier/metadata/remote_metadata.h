@@ -86,6 +86,7 @@ struct remote_log {
     const struct remote_segment *const *segments;
     size_t segment_count;
     int64_t finished_bytes; /* The total size of the segments in the state COPY_FINISHED. */
+    int64_t stored_bytes;   /* The same including DELETE_STARTED, which recovery points may keep. */
 };
 
 struct remote_metadata;

@@ -159,6 +159,9 @@ static void count_segment(const struct stored_segment *entry, int64_t sign)
     metadata->status.segments += segment->state != REMOTE_DELETE_FINISHED ? sign : 0;
     entry->source->segment_count += sign;
     entry->source->differs_from_snapshot = true;
+    if (segment->state == REMOTE_COPY_FINISHED || segment->state == REMOTE_DELETE_STARTED) {
+        entry->log->log.stored_bytes += sign * segment->size_bytes;
+    }
     if (segment->state == REMOTE_COPY_FINISHED) {
         entry->log->log.finished_bytes += sign * segment->size_bytes;
         metadata->status.unrecorded_segments += segment->is_recorded ? 0 : sign;

@@ -3,11 +3,23 @@
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
 
-bool borrowing_is_borrowed(const struct remote_log *log, const struct remote_segment *segment)
+bool borrowing_has_borrowed_key(const struct remote_segment *segment)
 {
     struct wire_bytes key = segment->custom_metadata;
-    return log->may_borrow && key.size > 0 && segment->state == REMOTE_COPY_FINISHED &&
+    return key.size > 0 &&
            remote_objects_is_borrowed((struct slice){.data = key.data, .size = (size_t)key.size});
+}
+
+bool borrowing_is_borrowed(const struct remote_log *log, const struct remote_segment *segment)
+{
+    return log->may_borrow && segment->state == REMOTE_COPY_FINISHED &&
+           borrowing_has_borrowed_key(segment);
+}
+
+bool borrowing_is_lent(struct lent_range lent, const struct remote_segment *segment)
+{
+    return segment->state != REMOTE_COPY_STARTED && !borrowing_has_borrowed_key(segment) &&
+           segment->start_offset < lent.end_offset && segment->end_offset >= lent.start_offset;
 }
 
 bool borrowing_has_own_copy(const struct remote_log *log, const struct remote_segment *segment)

@@ -90,3 +90,7 @@ bool retention_is_referenced(const struct tier_view *view, const struct remote_s
 bool borrowing_is_borrowed(const struct remote_log *log, const struct remote_segment *segment);
 /* Returns true if the segment is borrowed, and the log has an intact copy under its own key. */
 bool borrowing_has_own_copy(const struct remote_log *log, const struct remote_segment *segment);
+/* Returns true if the segment's key is a borrowed one, in whichever state the segment is. */
+bool borrowing_has_borrowed_key(const struct remote_segment *segment);
+/* Returns true if a borrower may read objects that belong to the segment. */
+bool borrowing_is_lent(struct lent_range lent, const struct remote_segment *segment);

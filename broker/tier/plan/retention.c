@@ -15,7 +15,6 @@
  *   deletion, replicas could otherwise rely on it.
  *
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
-#include "broker/tier/format/remote_objects.h"
 #include "broker/tier/plan/plan.h"
 
 /* Returns the offset after the segment's last record in the replica's lineage, or -1 if the segment
@@ -196,15 +195,12 @@ bool retention_is_obsolete(const struct tier_view *view, const struct remote_seg
 
 bool retention_is_referenced(const struct tier_view *view, const struct remote_segment *segment)
 {
-    struct wire_bytes key = segment->custom_metadata;
-    if (key.size > 0 &&
-        remote_objects_is_borrowed((struct slice){.data = key.data, .size = (size_t)key.size})) {
+    if (borrowing_has_borrowed_key(segment)) {
         return false; /* Its objects are not this partition's to keep or to delete. */
     }
     /* A point names an unfinished copy only if the metadata has lost the record of its end. */
     bool is_needed = backup_history_find(view->backup.needed, &segment->id) != NULL;
-    bool is_lent = segment->start_offset < view->lent.end_offset &&
-                   segment->end_offset >= view->lent.start_offset;
+    bool is_lent = borrowing_is_lent(view->lent, segment);
     bool is_unknown = tier_mode_has_replica(view->mode) && !view->backup.knows_needed;
-    return is_needed || (segment->state != REMOTE_COPY_STARTED && (is_lent || is_unknown));
+    return is_needed || is_lent || (segment->state != REMOTE_COPY_STARTED && is_unknown);
 }

@@ -51,6 +51,9 @@ data stored_deleted_backup versions 0 flexible 0- key 20020
 data stored_purge versions 0 flexible 0- key 20021
   metadata_offset int64 0-
   before_ms int64 0-
+  earlier []request 0- tag 10000 0-  # The purges with later times, which an offline partition has yet to apply.
+    metadata_offset int64 0-
+    before_ms int64 0-
 
 # describe_restores.msg explains the fields of the last two.
 data stored_restore versions 0 flexible 0- key 20014

@@ -161,7 +161,9 @@ static bool leave_out_if_unusable(struct action_plan *plan, const struct recover
     FOR_EACH_ITEM(p, t->partitions) {
         if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL) {
             action_leave_out(plan, name, -1, "partition %d%s: %.*s", (int)p->is.partition,
-                             p->problems.items->kind == BACKUP_NO_POINT ? "" : " needs --on-gap",
+                             p->problems.items->kind == BACKUP_NO_POINT
+                                 ? " needs a later --at, or --on-gap keep-before to stay empty"
+                                 : " needs --on-gap",
                              p->problems.items->message.size, p->problems.items->message.data);
             return true;
         }

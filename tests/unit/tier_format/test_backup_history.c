@@ -219,6 +219,14 @@ static void the_point_before_a_loss_stays_until_a_later_purge(void **state UNUSE
     assert_null(memory_store_match("*archive*"));
 }
 
+static void a_slow_clock_does_not_hide_the_point_before_a_loss(void **state UNUSED)
+{
+    int64_t before = WRITE(0, 30);
+    policy.expiry_ms -= 2 * (int64_t)STEP_MS;
+    WRITE(0, 10, .has_loss = true);
+    expect_point(before, -1, 0, 30);
+}
+
 static void a_running_restore_keeps_every_point(void **state UNUSED)
 {
     int64_t first = WRITE(0, 10);
@@ -291,6 +299,7 @@ int main(void)
         TEST(another_copy_of_uncompacted_records_serves_all_points),
         TEST(another_copy_inherits_the_epochs_of_deleted_records),
         TEST(the_point_before_a_loss_stays_until_a_later_purge),
+        TEST(a_slow_clock_does_not_hide_the_point_before_a_loss),
         TEST(a_running_restore_keeps_every_point),
         TEST(a_topic_without_a_target_adds_no_points),
         TEST(compacted_copies_are_thinned_out),
