@@ -30,6 +30,8 @@ static void read_clusters(struct stored_copies *c, const struct describe_backup_
     if (own != NULL) {
         c->request.cluster_id = wire_str(wire_str_dup(c->arena, own->cluster_id));
         c->request.section = BACKUP_PARTITIONS;
+        /* A leader loads the newest point, but the default can be the one before a loss. */
+        c->request.at_ms = INT64_MAX;
     } else if (page->error_code != KAFKA_NONE || page->next_cursor < 0) {
         c->read_count = c->count;
     }

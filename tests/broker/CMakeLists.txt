@@ -78,7 +78,7 @@ unit_test(test_undelete SOURCES test_undelete.c tiered_fixture.c ${share_consume
 unit_test(test_dead_letters SOURCES test_dead_letters.c ${share_consumer} USES server simenv)
 unit_test(test_remote_reads SOURCES test_remote_reads.c tiered_fixture.c ${share_consumer} ../unit/log/txn_batches.c USES server simenv)
 unit_test(test_restore SOURCES test_restore.c tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
-unit_test(test_store_recovery SOURCES test_store_recovery.c tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_store_recovery SOURCES test_store_recovery.c tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv console_cluster)
 unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_backup_scrubber SOURCES test_backup_scrubber.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_backup_writing SOURCES test_backup_writing.c tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

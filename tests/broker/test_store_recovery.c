@@ -5,6 +5,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
+#include "console/cluster/stored_copies.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 
@@ -160,6 +161,82 @@ static void a_deleted_key_does_not_return(void **state UNUSED)
     elect(2, NO_FAULT);
     assert_int_equal(brokers_read(t, 2, "t", 0), 2);
     assert_true(log_removed_offset(log_of(2)) > 1); /* Another stale replica must copy again. */
+}
+
+/* Broker 2 has the keys a and b. The store has a compacted log with a, b, c and d. */
+static void miss_compaction(void)
+{
+    compact_at_once();
+    back_up_key("a", "1");
+    back_up_key("b", "1");
+    stop_follower();
+    back_up_key("b", "2");
+    back_up_key("c", "1");
+    back_up_key("d", "1");
+}
+
+static const struct sim_store_fault DOWNLOAD_HANG = {
+    .op_mask = 1U << SIM_STORE_GET, .key_part = ".log", .hangs = true};
+
+static void a_stalled_replacement_keeps_the_log(void **state UNUSED)
+{
+    miss_compaction();
+    elect(2, DOWNLOAD_HANG);
+    configure("unclean.leader.election.enable", "true");
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 2);
+}
+
+static void damage_first_segment(void *ctx UNUSED, struct sim_node *node UNUSED,
+                                 enum sim_store_op op, const char *key)
+{
+    if (op == SIM_STORE_PUT && strstr(key, "/00000000000000000000-") != NULL &&
+        strstr(key, ".log") != NULL) {
+        sim_store_peek(t->sim, key)->data[BATCH_HEADER_BYTES - 1] ^= 0x40;
+    }
+}
+
+static void a_damaged_replacement_keeps_the_log(void **state UNUSED)
+{
+    sim_store_watch(t->sim, damage_first_segment, NULL);
+    miss_compaction();
+    elect(2, NO_FAULT);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 2);
+}
+
+static void stall_after_truncation(void)
+{
+    miss_compaction();
+    elect(2, DOWNLOAD_HANG);
+    configure("unclean.leader.election.enable", "true");
+    sim_store_set_fault(t->sim, NO_FAULT);
+    for (int ms = 0; ms < TIMEOUT_MS && log_end(log_of(2)) > 0; ms++) {
+        brokers_run(t, 1);
+    }
+    sim_store_set_fault(t->sim, HANG);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    assert_int_equal(log_end(log_of(2)), 0);
+    assert_int_equal(brokers_produce_at(t, 2, "t"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void a_truncated_log_waits_for_the_store_across_a_crash(void **state UNUSED)
+{
+    stall_after_truncation();
+    brokers_kill(t, 2);
+    brokers_start(t, 2);
+    brokers_run(t, 4 * TIMEOUT_MS);
+    assert_true(brokers_replica(t, 2, "t")->is_loading);
+    sim_store_set_fault(t->sim, NO_FAULT);
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), 4);
+}
+
+static void an_operator_can_give_up_a_replacement(void **state UNUSED)
+{
+    stall_after_truncation();
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.election.timeout.ms", "0");
+    brokers_run(t, BACKUP_MS);
+    assert_true(brokers_replica(t, 2, "t")->leading);
 }
 
 static void damage_in_every_compacted_replica_is_repaired(void **state UNUSED)
@@ -340,6 +417,30 @@ static void the_point_before_a_loss_stays_until_it_is_purged(void **state UNUSED
     assert_null(tiered_find_object(t, LAST_SEGMENT, ".log"));
 }
 
+static void the_preview_of_a_second_election_matches_the_load(void **state UNUSED)
+{
+    fall_behind();
+    elect(2, HANG);
+    brokers_run(t, TIMEOUT_MS);
+    tiered_set_outage(t, false);
+    brokers_run(t, 6 * TIMEOUT_MS);
+    assert_non_null(tiered_find_object(t, "archive-", ""));
+    struct stored_copies *copies = stored_copies_new(&(struct model){0}, &f.arena);
+    copies->items[copies->count++].topic_id = brokers_replica(t, 2, "t")->key.topic_id;
+    const struct describe_backup_response *page;
+    do {
+        page = call_leader(&f, "t", WIRE_DESCRIBE_BACKUP, 0, &copies->request);
+    } while (stored_copies_advance(copies, page));
+    assert_int_equal(copies->items->end_offset, OLD);
+    assert_int_equal(copies->items->last_epoch, log_epoch_at(log_of(2), OLD - 1));
+    assert_false(copies->items->has_problem);
+    char path[128];
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_empty_partition(t, 1, path);
+    elect(1, NO_FAULT);
+    assert_int_equal(brokers_read(t, 1, "t", 0), OLD);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
 
 int main(void)
@@ -350,6 +451,10 @@ int main(void)
         TEST(a_tiered_segment_without_indexes_is_downloaded),
         TEST(deleted_records_do_not_return),
         TEST(a_deleted_key_does_not_return),
+        TEST(a_stalled_replacement_keeps_the_log),
+        TEST(a_damaged_replacement_keeps_the_log),
+        TEST(a_truncated_log_waits_for_the_store_across_a_crash),
+        TEST(an_operator_can_give_up_a_replacement),
         TEST(damage_in_every_compacted_replica_is_repaired),
         TEST(an_outdated_copy_repairs_nothing),
         TEST(the_wait_is_bounded_and_a_diverged_tail_is_set_aside),
@@ -359,6 +464,7 @@ int main(void)
         TEST(a_lost_commit_marker_is_replaced),
         TEST(a_lost_abort_marker_is_replaced),
         TEST(the_point_before_a_loss_stays_until_it_is_purged),
+        TEST(the_preview_of_a_second_election_matches_the_load),
         TEST(a_clean_election_does_not_wait),
         TEST(a_sole_replica_waits_only_once),
     };

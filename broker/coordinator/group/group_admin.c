@@ -35,7 +35,7 @@ static uint64_t filter_bit(struct wire_str name)
 {
     name = equals_ignoring_case(name, "not_ready") ? wire_str("NotReady") : name; /* As in Kafka. */
     uint64_t bit = 1;
-    for (const struct group_type *const *type = group_types; *type != NULL; type++, bit <<= 1) {
+    for (const struct group_type *const *type = all_group_types; *type != NULL; type++, bit <<= 1) {
         if (equals_ignoring_case(name, (*type)->name)) {
             return bit;
         }

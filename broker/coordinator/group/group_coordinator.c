@@ -8,8 +8,9 @@
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 
-const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
-                                                &share_protocol.type, &streams_protocol.type, NULL};
+const struct group_type *const all_group_types[] = {&classic_group_type, &consumer_protocol.type,
+                                                    &share_protocol.type, &streams_protocol.type,
+                                                    NULL};
 
 static bool on_expiry(struct coordinator_timer *timer)
 {
@@ -33,7 +34,7 @@ static bool replay(struct coordinator_shard *base, struct coordinator_record *re
         return offset_record_replay(group_shard_of(base), record);
     }
     bool is_valid = true;
-    for (const struct group_type *const *type = group_types; *type != NULL; type++) {
+    for (const struct group_type *const *type = all_group_types; *type != NULL; type++) {
         is_valid &= (*type)->replay(*type, group_shard_of(base), record);
     }
     return is_valid;

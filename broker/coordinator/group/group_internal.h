@@ -209,7 +209,7 @@ struct group_type {
 /* The type of a group that only stores offsets. Clients see it as an empty classic group. */
 extern const struct group_type simple_group_type;
 /* The types that have a membership, followed by NULL. */
-extern const struct group_type *const group_types[];
+extern const struct group_type *const all_group_types[];
 
 static inline struct group_shard *group_shard_of(struct coordinator_shard *base)
 {

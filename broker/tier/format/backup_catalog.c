@@ -8,6 +8,7 @@
 #include "broker/tier/format/backup_catalog.h"
 
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_history.h"
 #include "broker/tier/format/backup_points.h"
 #include "broker/tier/format/backup_settings.h"
 #include "broker/tier/format/backup_checkpoints.h"
@@ -351,15 +352,12 @@ static enum err summarize_partition(struct catalog_page *page,
     wire_value_copy(
         entry, (struct wire_value){.at = &cut, .type = &wire_struct_describe_backup_request_cut},
         page->arena);
+    out->last_epoch = backup_history_last_epoch(description);
     out->segment_count = description->segments.count;
     out->borrowed_segment_count = extent.borrowed_segment_count;
     FOR_EACH_ITEM(segment, description->segments) {
         out->size_bytes += segment->size_bytes;
         out->max_timestamp_ms = MAX(out->max_timestamp_ms, segment->max_timestamp_ms);
-        FOR_EACH_ITEM(epoch, segment->epochs) {
-            out->last_epoch =
-                epoch->offset < segment->valid_end ? epoch->leader_epoch : out->last_epoch;
-        }
     }
     FOR_EACH_ITEM(txn, description->open_transactions) {
         out->open_transaction_count += txn->outcome == BACKUP_OUTCOME_UNKNOWN;

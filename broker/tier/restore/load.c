@@ -194,6 +194,22 @@ static enum err download_block(struct partition_restore *r, const struct remote_
     return a->found_damage ? ERR_NONE : e;
 }
 
+void restore_download_block(struct partition_restore *r, restore_step *then)
+{
+    struct restore_attempt *a = &r->attempt;
+    if (restore_has_pending_writes(r->target.log) ||
+        !remote_reader_charge(r->tier->reads.reader, 0)) {
+        return;
+    }
+    if (a->scan.segment == NULL) {
+        struct remote_segment segment = describe_borrowed(a, a->next_index);
+        a->scan.segment = arena_dup(&a->arena, &segment, sizeof segment);
+        a->scan.location = tier_locate(&BORROWING_LOG, &segment);
+        a->scan.max_message_bytes = log_configuration(r->target.log)->max_message_bytes;
+    }
+    restore_run_job(r, download_block, then);
+}
+
 /* Applies on_gap to damage inside an object, which the plan cannot have seen. */
 static void omit_damaged(struct partition_restore *r)
 {
@@ -264,15 +280,8 @@ void restore_download_segments(struct partition_restore *r)
     }
     if (a->next_index == a->plan.description.segments.count) {
         restore_continue(r, r->ops->complete_log);
-    } else if (!restore_has_pending_writes(r->target.log) &&
-               remote_reader_charge(r->tier->reads.reader, 0)) {
-        if (a->scan.segment == NULL) {
-            struct remote_segment segment = describe_borrowed(a, a->next_index);
-            a->scan.segment = arena_dup(&a->arena, &segment, sizeof segment);
-            a->scan.location = tier_locate(&BORROWING_LOG, &segment);
-            a->scan.max_message_bytes = log_configuration(r->target.log)->max_message_bytes;
-        }
-        restore_run_job(r, download_block, append_block);
+    } else {
+        restore_download_block(r, append_block);
     }
 }
 

@@ -129,6 +129,9 @@ restore_step restore_load_log;
  */
 restore_step restore_record_segments;
 restore_step restore_download_segments;
+/* Reads the next block of segment next_index into the attempt, and continues with `then`. Does
+ * nothing while the log has pending writes or the read quota is used up. */
+void restore_download_block(struct partition_restore *restore, restore_step *then);
 restore_step restore_append_markers;
 /* Sets borrowed_count and `state` for the last segment that has stored an intact producer state. On
  * success, the attempt's text names a damaged object that was skipped, if any. */

@@ -10,7 +10,11 @@
  * - The store fails later. The leader now knows that committed records are missing, so it retries,
  *   unless the topic accepts losses. Leader recovery treats a broker in the same way.
  * - An object is missing or damaged. The load ends before it.
- * - The broker crashes. The partition is still RECOVERING, so the next leader compares again. */
+ * - The load replaces local records. The leader first reads their replacements once, so that a
+ *   failure leaves the log as it was. After the truncation it retries even if the topic accepts
+ *   losses.
+ * - The broker crashes. The partition is still RECOVERING, so the next leader compares again. A
+ *   removed offset beyond the log's end tells it that a compacted copy is incomplete. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/tier/backup.h"
 #include "broker/tier/format/backup_check.h"
@@ -28,7 +32,10 @@ struct store_recovery {
     int64_t log_end;     /* The log's assigned end offset at that time. */
     int64_t from_offset; /* The first offset to load, as of the last comparison. */
     int64_t stored_end;
-    bool is_stored_prefix;          /* The log has no record that the stored copy lacks. */
+    int64_t required_end;   /* A log that ends below this offset may have less than it once had. */
+    int64_t verified_end;   /* The needed segments below this offset were read and are intact. */
+    int32_t verified_bytes; /* The most that any attempt has read of the next one. */
+    bool is_stored_prefix;  /* The log has no record that the stored copy lacks. */
     struct backup_partition at_end; /* Only its open transactions are set. */
 };
 
@@ -36,6 +43,13 @@ struct store_recovery {
     logger_partition(env_logger((r)->tier->env), (level), (r)->topic.name.data,                    \
                      (r)->target.partition, "%s-%d: " format, (r)->topic.name.data,                \
                      (r)->target.partition, __VA_ARGS__)
+
+static restore_step apply_plan;
+
+static int64_t configured_timeout_ms(const struct tier *tier)
+{
+    return settings_int(tier->config.settings->values, "remote.backup.election.timeout.ms");
+}
 
 static void note_progress(struct partition_restore *r)
 {
@@ -118,6 +132,85 @@ static void truncate_log(struct partition_restore *r, struct comparison result)
     r->target.log_changed(r->target.replica, false);
 }
 
+/* A compacted copy may have the value of any key as late as its mapped offset. */
+static int64_t replacement_end(const struct partition_restore *r)
+{
+    const struct backup_partition *stored = &r->attempt.plan.description;
+    return MIN(MAX(log_assigned_end(r->target.log), stored->mapped_offset), stored->end_offset);
+}
+
+static void on_block_verified(struct partition_restore *r)
+{
+    struct store_recovery *recovery = r->recovery;
+    struct restore_attempt *a = &r->attempt;
+    struct backup_partition *stored = &a->plan.description;
+    const struct backup_partition_segment *segment = &stored->segments.items[a->next_index];
+    bool is_finished = a->found_damage || a->scan.downloaded_bytes == segment->size_bytes;
+    (void)remote_reader_charge(r->tier->reads.reader, (int64_t)a->batches.size);
+    if (a->scan.downloaded_bytes > recovery->verified_bytes) {
+        recovery->verified_bytes = a->scan.downloaded_bytes;
+        note_progress(r);
+        tier_reset_backoff(&r->backoff);
+    }
+    if (a->found_damage) {
+        a->plan.omission = arena_strdup(&a->arena, a->text.text);
+        restore_cut_description(stored, stored->log_start_offset,
+                                a->next_index > 0 ? segment[-1].valid_end
+                                                  : stored->log_start_offset);
+    } else if (is_finished) {
+        recovery->verified_end = segment->valid_end;
+        recovery->verified_bytes = 0;
+    }
+    if (is_finished) {
+        object_scan_free(&a->scan);
+        a->scan = (struct object_scan){0};
+    }
+    restore_continue(r, apply_plan);
+}
+
+/* Returns true once the segments that replace the local records from `offset` on have been read. */
+static bool verify_replacement(struct partition_restore *r, int64_t offset)
+{
+    struct restore_attempt *a = &r->attempt;
+    const struct backup_partition *stored = &a->plan.description;
+    offset = MAX(offset, r->recovery->verified_end);
+    while (a->next_index < stored->segments.count &&
+           stored->segments.items[a->next_index].valid_end <= offset) {
+        a->next_index++;
+    }
+    if (a->next_index == stored->segments.count || offset >= replacement_end(r)) {
+        return true;
+    }
+    restore_download_block(r, on_block_verified);
+    return false;
+}
+
+static void change_log(struct partition_restore *r, struct comparison result)
+{
+    struct restore_attempt *a = &r->attempt;
+    const struct log *log = r->target.log;
+    bool uses_remote = a->borrowed_count > 0 && a->state.end_offset > result.from_offset;
+    int64_t download_start = uses_remote ? a->state.end_offset : result.from_offset;
+    if (log_assigned_end(log) > MAX(download_start, log_start(log))) {
+        if (!verify_replacement(r, download_start)) {
+            return;
+        }
+        r->recovery->required_end = MAX(r->recovery->required_end, replacement_end(r));
+    }
+    a->next_index = 0;
+    object_scan_free(&a->scan);
+    a->scan = (struct object_scan){0};
+    if (uses_remote) {
+        /* No broker has read the remote copies of the local records just now. */
+        a->replaces_log = a->state.sets_aside = true;
+        restore_record_segments(r);
+    } else {
+        a->borrowed_count = 0;
+        truncate_log(r, result);
+        restore_continue(r, adopt_compaction);
+    }
+}
+
 static void apply_plan(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
@@ -127,14 +220,8 @@ static void apply_plan(struct partition_restore *r)
         end_recovery(r);
     } else if (result.verdict == COMPARISON_EQUAL) {
         restore_continue(r, finish_loading);
-    } else if (a->borrowed_count > 0 && a->state.end_offset > result.from_offset) {
-        /* No broker has read the remote copies of the local records just now. */
-        a->replaces_log = a->state.sets_aside = true;
-        restore_record_segments(r);
     } else {
-        a->borrowed_count = 0;
-        truncate_log(r, result);
-        restore_continue(r, adopt_compaction);
+        change_log(r, result);
     }
 }
 
@@ -257,14 +344,16 @@ static void check_timeout(struct partition_restore *r)
     if (env_now_ms(r->tier->env) - recovery->progress_ms < recovery->timeout_ms) {
         return;
     }
-    if (recovery->phase == PHASE_COMPARING) {
+    bool is_incomplete = recovery->log_end < recovery->required_end;
+    bool may_end = !is_incomplete || configured_timeout_ms(r->tier) == 0;
+    if (may_end && recovery->phase == PHASE_COMPARING) {
         recovery_log_line(
             r, LOGGER_WARN,
             "leading from offset %lld without a comparison with the object store "
             "(%s). If it has more records, \"barnabas backup list %s\" will show them",
             (long long)recovery->log_end, cause, r->topic.name.data);
         end_recovery(r);
-    } else if (r->target.accepts_loss(r->target.replica)) {
+    } else if (may_end && (is_incomplete || r->target.accepts_loss(r->target.replica))) {
         report_loss(r, cause);
         end_recovery(r);
     } else if (logger_limit_is_first(&r->tier->recovery_warning, env_now_ms(r->tier->env),
@@ -273,8 +362,10 @@ static void check_timeout(struct partition_restore *r)
             r, LOGGER_WARN,
             "the partition is unavailable until its leader has loaded the records "
             "below offset %lld (%s); check the object store and __remote_log_metadata, "
-            "or set the topic's unclean.leader.election.enable=true to accept their loss",
-            (long long)recovery->stored_end, cause);
+            "or set %s to accept their loss",
+            (long long)MAX(recovery->stored_end, recovery->required_end), cause,
+            is_incomplete ? "the cluster's remote.backup.election.timeout.ms=0"
+                          : "the topic's unclean.leader.election.enable=true");
     }
 }
 
@@ -293,14 +384,14 @@ struct partition_restore *store_recovery_start(struct tier *tier, const char *to
                                                const struct restore_target *target)
 {
     static const struct restore_ops ops = {finish_loading, supervise, .is_in_place = true};
-    int64_t timeout_ms =
-        settings_int(tier->config.settings->values, "remote.backup.election.timeout.ms");
+    int64_t timeout_ms = configured_timeout_ms(tier);
     if (timeout_ms == 0) {
         return NULL;
     }
     struct store_recovery recovery = {.timeout_ms = timeout_ms,
                                       .progress_ms = env_now_ms(tier->env),
-                                      .log_end = log_assigned_end(target->log)};
+                                      .log_end = log_assigned_end(target->log),
+                                      .required_end = log_removed_offset(target->log)};
     struct partition_restore *r = restore_new(tier, target, &ops, begin_comparing);
     r->recovery = arena_dup(&r->arena, &recovery, sizeof recovery);
     r->topic.name = wire_str(arena_strdup(&r->arena, topic));

@@ -1,5 +1,5 @@
 /* Checks that the object store counts as a replica: a new leader's log reaches the backed-up end
- * that its predecessor reported before the election, unless it has waited for the store in vain. */
+ * that its predecessor reported before the election, unless its wait for the store timed out. */
 #pragma once
 
 #include "tests/sim/simulation.h"
