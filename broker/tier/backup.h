@@ -41,7 +41,7 @@ struct description {
     struct tiered_partition *partition;
     struct backup_cursor cursor;
     bool is_running;       /* A job uses the struct. */
-    bool is_retired;       /* The epoch has ended, or the replica was detached. */
+    bool is_retired;       /* The epoch has ended, the replica was detached, or a reload is due. */
     bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
     bool is_loaded;        /* `stored` has been read or written. */
     bool is_written;       /* This leader has written `stored`. */

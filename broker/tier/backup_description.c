@@ -353,8 +353,11 @@ static enum err write_point(struct description_task *task, const struct remote_c
     const struct backup_partition *archive =
         backup_history_advance(old, task->description->has_loss, &task->policy, next, &task->arena);
     task->needed = backup_history_segments(next, &task->arena);
-    cursor->unread_epoch = next->unread_since_ms > 0 ? next->first_epoch : 0;
-    cursor->is_settled &= next->unread_since_ms == old->unread_since_ms;
+    bool has_unread =
+        next->unread_since_ms > 0 ||
+        (next->archives.count > 0 && next->archives.items->generation == BACKUP_UNREAD_GENERATION);
+    cursor->is_settled &= has_unread || cursor->unread_epoch == 0;
+    cursor->unread_epoch = has_unread ? next->first_epoch : 0;
     bool lists = !cursor->is_settled || (old->archives.count > 0 && next->archives.count == 0);
     if (archive != NULL) {
         RETURN_IF_ERROR(backup_write_archive(call, location, archive, &task->text));
@@ -429,6 +432,18 @@ static bool lacks_described_records(const struct tiered_partition *partition,
                       : state == NULL || state->clean_since_epoch > content->leader_epoch;
 }
 
+static int8_t classify_unread(const struct tiered_partition *partition,
+                              const struct remote_segment *segment)
+{
+    if (segment->state == REMOTE_DELETE_STARTED) {
+        return UNREAD_RELEASED;
+    }
+    return segment->end_offset >= log_start(partition->log) &&
+                   remote_segment_valid_end(segment, tier_lineage(partition)) <= segment->end_offset
+               ? UNREAD_LOST
+               : UNREAD_IN_LOG;
+}
+
 /* A missing description does not show that no point needs the segments of earlier leaders. */
 static void begin_history(struct description_task *task)
 {
@@ -442,10 +457,8 @@ static void begin_history(struct description_task *task)
         if ((*segment)->state != REMOTE_COPY_STARTED &&
             (*segment)->upload_epoch != content->first_epoch &&
             !borrowing_is_borrowed(partition->remote, *segment)) {
-            content->has_lost_points |=
-                (*segment)->state == REMOTE_DELETE_STARTED ||
-                remote_segment_valid_end(*segment, tier_lineage(partition)) <=
-                    (*segment)->end_offset;
+            content->unread_records =
+                MAX(content->unread_records, classify_unread(partition, *segment));
             known.archived_segments.items[known.archived_segments.count++] =
                 (struct backup_partition_reference){(*segment)->id,
                                                     .size_bytes = (*segment)->size_bytes};

@@ -169,6 +169,8 @@ static void apply_scrub(struct description *description, const struct backup_scr
             remote_damage_record(tier, &segment->location, REMOTE_MISSING, segment->new_damage);
         }
     }
+    description->is_retired =
+        scrub->needs_reload; /* The next review starts as a new leader does. */
     if (scrub->needs_rewrite) {
         request_rewrite(description);
     }

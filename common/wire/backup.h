@@ -24,6 +24,14 @@ enum backup_problem_kind {
     BACKUP_NO_POINT /* The history begins after the requested time. */
 };
 
+/* What the segments had when a leader found no description. The highest value that applies counts.
+ */
+enum backup_unread_records {
+    UNREAD_IN_LOG,
+    UNREAD_RELEASED, /* Records that only earlier points had. */
+    UNREAD_LOST      /* Records that the log had lost, so only a purge removes the segments. */
+};
+
 /* Why a generation of recovery points has ended. */
 enum backup_archive_cause {
     ARCHIVE_NONE,

@@ -308,7 +308,8 @@ static void check_held_topics(const struct survey *s)
         migration_report_add(
             s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name),
             "Before going back, run `barnabas topic undelete` or `barnabas topic purge`.",
-            "Under Apache Kafka or Barnabas 0.9.0, a held topic can no longer be undeleted.");
+            "Under Apache Kafka or Barnabas 0.9.0, a deleted topic can no longer be undeleted or "
+            "restored.");
     }
 }
 

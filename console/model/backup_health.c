@@ -56,7 +56,8 @@ static void describe_check(const char *topic, const struct model_partition *p,
         text_add(c->remedy, "check the object store, and the log of broker %d", (int)p->leader);
     } else if (h->purge_before_ms > 0) {
         text_add(c->remedy,
-                 "put the object back, or give up the earlier points: barnabas backup purge %s "
+                 "put the object back, or restore what you need and give up all earlier points: "
+                 "barnabas backup purge %s "
                  "--before %sZ",
                  topic, time_format_utc(h->purge_before_ms, TEXT_BUFFER));
     } else {

@@ -38,7 +38,8 @@ static void add_replacement(const struct model *m, const struct model_partition 
         }
     }
     advice_add(out,
-               "; if its data is lost for good, start over with an empty log: barnabas partition "
+               "; if its data is lost for good, start over with an empty log or its backup: "
+               "barnabas partition "
                "reassign %s:%d %s",
                ADVICE_NAME(p->topic->name), (int)p->partition, ids);
 }

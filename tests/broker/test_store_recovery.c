@@ -441,6 +441,42 @@ static void the_preview_of_a_second_election_matches_the_load(void **state UNUSE
     assert_int_equal(brokers_read(t, 1, "t", 0), OLD);
 }
 
+static void a_loss_is_recognized_after_the_descriptions_return(void **state UNUSED)
+{
+    struct bytes objects[2] = {{0}};
+    const char *keys[2];
+    configure("remote.backup.history.ms", "0");
+    fall_behind();
+    const char *folder =
+        arena_printf(&f.arena, "/%s/0/", UUID_TEXT(&brokers_replica(t, 1, "t")->key.topic_id));
+    for (int i = 0; i < 2; i++) {
+        keys[i] = arena_strdup(&f.arena, tiered_find_object(t, folder, ""));
+        bytes_append(&objects[i], sim_store_peek(t->sim, keys[i])->data,
+                     sim_store_peek(t->sim, keys[i])->size);
+        sim_store_remove(t->sim, keys[i]);
+    }
+    elect(2, NO_FAULT);
+    back_up(1);
+    brokers_run(t, TIMEOUT_MS);
+    const struct tiered_partition *backup = brokers_replica(t, 2, "t")->backup;
+    assert_int_equal(tiered_partition_backup_health(backup).state, BACKUP_STATE_DAMAGED);
+    for (int i = 0; i < 2; i++) {
+        sim_store_put(t->sim, keys[i], objects[i].data, objects[i].size);
+        bytes_free(&objects[i]);
+    }
+    brokers_run(t, 3 * TIMEOUT_MS);
+    struct backup_health health = tiered_partition_backup_health(backup);
+    assert_int_equal(health.state, BACKUP_STATE_PASSED);
+    assert_int_equal(health.loss_end_offset, STORED);
+    assert_non_null(tiered_find_object(t, LAST_SEGMENT, ".log"));
+    struct purge_backup_request purge = {brokers_replica(t, 2, "t")->key.topic_id,
+                                         .before_ms = health.loss_point_ms + 1};
+    call_leader(&f, "t", WIRE_PURGE_BACKUP, 0, &purge);
+    brokers_run(t, TIMEOUT_MS);
+    assert_null(tiered_find_object(t, LAST_SEGMENT, ".log"));
+    assert_true(sim_store_peek(t->sim, keys[0]) == NULL && sim_store_peek(t->sim, keys[1]) == NULL);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
 
 int main(void)
@@ -465,6 +501,7 @@ int main(void)
         TEST(a_lost_abort_marker_is_replaced),
         TEST(the_point_before_a_loss_stays_until_it_is_purged),
         TEST(the_preview_of_a_second_election_matches_the_load),
+        TEST(a_loss_is_recognized_after_the_descriptions_return),
         TEST(a_clean_election_does_not_wait),
         TEST(a_sole_replica_waits_only_once),
     };

@@ -268,7 +268,9 @@ enum err backup_rewind_cluster(const struct remote_call *call,
     }
     past->time_ms = MIN(past->time_ms, at_ms);
     past->next_producer_id = cluster->next_producer_id;
-    past->rows = cluster->rows; /* The principal that caused an accident must stay blocked. */
+    /* The principal that caused an accident must not regain its access. */
+    past->rows = cluster->rows;
+    past->acls = cluster->acls;
     past->topics = cluster->topics;
     past->deleted_topics = cluster->deleted_topics;
     *cluster = *past;

@@ -68,8 +68,8 @@ enum err backup_find_checkpoint(const struct remote_call *call,
                                 struct checkpoint_search *search, struct arena *arena,
                                 struct err_text *text);
 /* Gives the newest description the content and the time of the last one at or before `at_ms`, if
- * that is positive and there is one. It keeps its own set of topics and partitions, and its stored
- * rows. */
+ * that is positive and there is one. It keeps its own set of topics and partitions, its ACLs and
+ * its stored rows. */
 enum err backup_rewind_cluster(const struct remote_call *call,
                                const struct backup_location *location, int64_t at_ms,
                                struct backup_cluster *cluster, struct arena *arena,

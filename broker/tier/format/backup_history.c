@@ -221,10 +221,12 @@ static bool keeps_archive(const struct history_policy *policy,
 static bool keeps_unread(const struct history_policy *policy,
                          const struct backup_partition *description)
 {
-    struct backup_partition_point unread = {.time_ms = description->unread_since_ms,
-                                            .replaced_ms = description->unread_since_ms,
-                                            .metadata_offset = description->metadata_offset};
-    return description->unread_since_ms > 0 && keeps_point(policy, &unread);
+    struct backup_partition_archive unread = {.precedes_loss =
+                                                  description->unread_records == UNREAD_LOST,
+                                              .time_ms = description->unread_since_ms,
+                                              .serves_until_ms = description->unread_since_ms,
+                                              .metadata_offset = description->metadata_offset};
+    return description->unread_since_ms > 0 && keeps_archive(policy, &unread);
 }
 
 bool backup_history_is_due(const struct backup_partition *description,
@@ -466,7 +468,8 @@ struct backup_partition *backup_history_advance(const struct backup_partition *o
     next->first_epoch = old->first_epoch;
     next->file_history_ms = policy->file_history_ms;
     next->unread_since_ms = keeps_unread(policy, old) ? old->unread_since_ms : 0;
-    next->has_lost_points = old->has_lost_points && next->unread_since_ms > 0;
+    next->unread_records =
+        (int8_t)(next->unread_since_ms > 0 ? old->unread_records : UNREAD_IN_LOG);
     ITEMS_RESERVE(arena, next->archives, old->archives.count + 1);
     FOR_EACH_ITEM(entry, old->archives) {
         if (keeps_archive(policy, entry)) {

@@ -65,6 +65,8 @@ static void adopt_object(struct backup_partition *history, const char *name,
 {
     struct backup_partition_archive entry = backup_history_summarize(found);
     entry.cause = ARCHIVE_DIVERGED;
+    entry.precedes_loss = history->unread_records == UNREAD_LOST;
+    entry.metadata_offset = history->metadata_offset;
     entry.replaced_ms = entry.serves_until_ms = history->unread_since_ms;
     if (found->archives.count == 1 && wire_str_is(found->archives.items->object, name)) {
         entry = *found->archives.items;
@@ -93,12 +95,17 @@ static bool is_unread_object(const struct backup_partition *history, const char 
 DEFINE_ORDER(by_generation, struct backup_partition_archive, COMPARE(a->generation, b->generation),
              COMPARE(a->time_ms, b->time_ms), COMPARE(a->end_offset, b->end_offset))
 
+DEFINE_ORDER(by_version_age, struct backup_partition, COMPARE(a->leader_epoch, b->leader_epoch),
+             COMPARE(a->end_offset, b->end_offset), COMPARE(a->time_ms, b->time_ms))
+
 /* An unusable object stays unknown, and is therefore kept. */
 static enum err adopt_unread_objects(const struct point_reader *reader,
                                      const struct backup_names *names,
                                      struct backup_partition *history)
 {
     int count = 0;
+    const char *version_name = NULL; /* The newest version has the points of the others. */
+    struct backup_partition version = {0};
     FOR_EACH_ITEM(name, *names) {
         if (!is_unread_object(history, *name) || count++ >= UNREAD_OBJECTS_MAX) {
             continue;
@@ -108,11 +115,23 @@ static enum err adopt_unread_objects(const struct point_reader *reader,
         struct err_text text = {""};
         enum err e = backup_read_archive(reader->call, reader->location, wire_str(*name), &found,
                                          &arena, &text);
-        if (e == ERR_NONE) {
-            adopt_object(history, *name, &found, reader->arena);
-        } else if (!backup_classify_error(e, &(int8_t){0})) {
+        if (backup_classify_error(e, &(int8_t){0})) {
+            continue;
+        }
+        if (e != ERR_NONE) {
             return ERR_FAIL(reader->text, e, "%s", text.text);
         }
+        if (backup_archive_epoch(*name) >= 0) {
+            adopt_object(history, *name, &found, reader->arena);
+        } else if (by_version_age(&found, &version) >= 0) {
+            version_name = *name;
+            version = found;
+            backup_copy_description(&version, reader->arena);
+        }
+    }
+    if (version_name != NULL) {
+        adopt_object(history, version_name, &version, reader->arena);
+        history->unread_since_ms = 0;
     }
     ARRAY_SORT(history->archives.items, history->archives.count, by_generation);
     return ERR_NONE;

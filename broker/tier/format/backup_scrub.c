@@ -6,6 +6,7 @@
 #include "broker/tier/format/backup_scrub.h"
 
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_points.h"
 
 #define NEWEST_POINT_MS INT64_MAX
 
@@ -75,15 +76,31 @@ static enum err scrub_description(struct scrub_run *run, struct backup_names *na
                                  stored.end_offset != written->end_offset)) {
         e = ERR_FAIL(run->text, ERR_NOT_FOUND, "%s lacks the newest description", folder);
     }
-    if (written->has_lost_points) {
-        note_problem(scrub, written->unread_since_ms,
-                     arena_printf(scrub->arena,
-                                  "a new leader found no description in %s, so earlier recovery "
-                                  "points may be missing",
-                                  folder));
-    }
     scrub->needs_rewrite = e != ERR_NONE;
     return note_result(run, NEWEST_POINT_MS, e);
+}
+
+/* A store that seemed empty to a new leader may only have been unmounted. */
+static enum err scrub_unread(struct scrub_run *run)
+{
+    struct backup_scrub *scrub = run->scrub;
+    const struct backup_partition *written = scrub->written;
+    struct backup_partition history;
+    if (written->unread_since_ms == 0 || scrub->needs_rewrite) {
+        return ERR_NONE;
+    }
+    if (written->unread_records != UNREAD_IN_LOG) {
+        note_problem(
+            scrub, written->unread_since_ms,
+            arena_printf(scrub->arena,
+                         "a new leader found no description in %s, although the backup had records "
+                         "that the log lacks; check that the store is mounted",
+                         backup_folder(&scrub->location, BACKUP_OF_DESCRIPTION, scrub->arena)));
+    }
+    RETURN_IF_ERROR(backup_read_history(&run->own.call, &scrub->location, &history,
+                                        &(struct backup_problems){0}, scrub->arena, run->text));
+    scrub->needs_reload = history.archives.count > written->archives.count;
+    return ERR_NONE;
 }
 
 /* Returns the id in a name of the form OFFSET-ID.SUFFIX, or else zero. */
@@ -243,6 +260,7 @@ static enum err scrub_all(struct scrub_run *run)
 {
     struct backup_names names = {0};
     RETURN_IF_ERROR(scrub_description(run, &names));
+    RETURN_IF_ERROR(scrub_unread(run));
     RETURN_IF_ERROR(list_segments(run));
     RETURN_IF_ERROR(scrub_newest_point(run));
     RETURN_IF_ERROR(scrub_earlier_points(run));

@@ -30,6 +30,7 @@ struct backup_scrub {
     const char *problem; /* Names an unusable object of the newest affected point, or is NULL. */
     int64_t affected_ms; /* The Unix time of that point, or INT64_MAX for the newest of all. */
     bool needs_rewrite;  /* The description itself is affected. */
+    bool needs_reload;   /* The store has earlier points that the leader has not read. */
     size_t listed_count; /* The objects in the folder of the segments. */
     /* The sorted segment id, or zero, of each object that the inputs do not name. */
     struct {

@@ -85,7 +85,7 @@ data backup_partition versions 0 flexible 0- key 20001
   # The leader of this epoch found no description, so the history knows nothing of earlier leaders' objects.
   first_epoch int32 0- tag 10006 0-
   unread_since_ms int64 0- tag 10007 0-  # When that was, as long as their segments are kept. Otherwise 0.
-  has_lost_points bool 0- tag 10008 0-  # Some of those segments had records that the log lacked.
+  unread_records int8 0- tag 10008 0-  # enum backup_unread_records
   file_history_ms int64 0- tag 10009 0-  # The static remote.backup.history.ms of the last leader that had one.
 
 data backup_cluster versions 0 flexible 0- key 20002
