@@ -224,6 +224,15 @@ static void plan_tiered_chain(const struct tier_view *view, struct chain *chain)
     }
 }
 
+/* A new leader may not have learnt the log start offset, and then copies the released records
+ * again. Until then its chain ends before the stored one begins, and must not replace it. */
+static bool is_behind_stored_start(const struct tier_view *view, const struct chain *chain)
+{
+    const struct chain *stored = &view->backup.stored;
+    return view->settings.backup_target_ms > 0 && stored->count > 0 &&
+           chain->end_offset < MIN(stored->items[0].start_offset, view->backup.min_end_offset);
+}
+
 struct chain_plan chain_plan(const struct tier_view *view)
 {
     ASSERT(view->role == TIER_ROLE_LEADER && view->backup.is_tracked);
@@ -236,6 +245,7 @@ struct chain_plan chain_plan(const struct tier_view *view)
         plan_mirror(view, &plan);
     } else {
         plan_tiered_chain(view, &plan.chain);
+        plan.is_describable = !is_behind_stored_start(view, &plan.chain);
     }
     const struct chain *chain = &plan.chain;
     ASSERT(view->log.start <= chain->start_offset && chain->start_offset <= chain->end_offset);
