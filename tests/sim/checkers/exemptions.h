@@ -120,6 +120,8 @@
     X(CONFLICTING_FOLLOWER, EXCUSED,                                                               \
       "A follower that reports a conflict keeps its records and stays out of the ISR.")            \
     X(DAMAGED_LEADER, EXCUSED, "A follower cannot fetch past damage in the log of its leader.")    \
+    X(UNDECIDED_LOST_START, EXCUSED,                                                               \
+      "Without its remote log metadata, a lost first segment looks like an uploaded one.")         \
     X(BLOCKED_RESTORE, EXCUSED, "A restore waits while remote log metadata is reported as lost.")  \
     X(LOST_REMOTE_STATE, EXCUSED,                                                                  \
       "A follower cannot start after a remote segment that is lost, or whose metadata is lost.")   \

@@ -18,6 +18,7 @@
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/support/image_visitors.h"
 
@@ -154,7 +155,8 @@ static void check_partition(struct loss_checker *self, const char *topic,
             continue;
         }
         self->has_damage |= lost_records_block_leader(run, replica);
-        if (faults_has_unlisted_damage(server, tracked, replica->log)) {
+        if (faults_has_unlisted_damage(server, tracked, replica->log) &&
+            !exempt(EXEMPT_UNDECIDED_LOST_START, remote_history_hides_lost_start(run, replica))) {
             err_set(&self->objection, "server %d has not found the damage in %s-%d", server->id,
                     topic, partition->partition);
         }
