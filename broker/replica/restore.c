@@ -1,4 +1,5 @@
 /* Connects the leaders of restored topics, and uncleanly elected ones, to broker/tier/restore. */
+#include "broker/log/trim/tiering.h"
 #include "broker/metadata/restores.h"
 #include "broker/replica/follower_tracking.h"
 #include "broker/replica/leader_recovery.h"
@@ -7,7 +8,11 @@
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {
     struct replica *replica = ctx;
-    replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
+    /* A restart skips committed records, and moves the log's own high watermark too. Otherwise the
+     * segments below the local log may have been lost before they were committed. */
+    if (log_is_restarting(replica->log)) {
+        replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
+    }
     replica_clamp_high_watermark(replica);
     replica_mark_changed(replica);
     leader_recovery_on_log_loaded(replica);

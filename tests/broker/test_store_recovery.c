@@ -2,6 +2,8 @@
  * tests/integration/test_store_recovery.py replaces whole disks. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/repair/local_start.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
@@ -119,6 +121,44 @@ static void a_tiered_log_restarts_after_the_remote_segments(void **state UNUSED)
     elect(2, NO_FAULT);
     assert_int_equal(log_local_start(log_of(2)), STORED);
     assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
+}
+
+static void remote_records_are_committed_below_the_minimum_isr(void **state UNUSED)
+{
+    configure("remote.storage.enable", "true");
+    fall_behind();
+    brokers_set_min_isr(t, "t", "2");
+    elect(2, NO_FAULT);
+    assert_int_equal(fetch_committed(&f, STORED)->last_stable_offset, STORED);
+}
+
+/* The leader notices the loss only after the store recovery. */
+static void a_lost_first_segment_does_not_count_as_committed(void **state UNUSED)
+{
+    const struct sim_store_fault no_uploads = {
+        .op_mask = 1U << SIM_STORE_PUT, .key_part = ".log", .error = ERR_UNREACHABLE};
+    sim_store_set_fault(t->sim, no_uploads);
+    configure("remote.storage.enable", "true");
+    configure("segment.ms", "1000");
+    back_up(OLD);
+    back_up(OLD);
+    log_set_high_watermark(log_of(2), 1); /* The checkpoint lags, as after a crash. */
+    stop_follower();
+    brokers_set_min_isr(t, "t", "2");
+    brokers_kill(t, 1);
+    brokers_start(t, 2);
+    brokers_await_leader(t, 2, "t", false);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    log_advance_local_start(log_of(2), OLD);
+    log_set_high_watermark(log_of(2), 1); /* Unlike retention, a loss does not raise it. */
+    assert_int_equal(brokers_elect_unclean(t, 3, "t"), KAFKA_NONE);
+    brokers_run(t, 2 * TIMEOUT_MS);
+    int64_t stable_offset = fetch_committed(&f, OLD)->last_stable_offset;
+    assert_true(log_restore_first_segments(log_of(2), 0));
+    brokers_run(t, 1000);
+    assert_int_equal(log_damage_count(log_of(2)), 1);
+    assert_int_equal(fetch_committed(&f, OLD)->last_stable_offset, stable_offset);
+    assert_int_equal(fetch_committed(&f, OLD)->high_watermark, 1);
 }
 
 static void a_tiered_segment_without_indexes_is_downloaded(void **state UNUSED)
@@ -484,6 +524,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_stale_log_is_extended),
         TEST(a_tiered_log_restarts_after_the_remote_segments),
+        TEST(remote_records_are_committed_below_the_minimum_isr),
+        TEST(a_lost_first_segment_does_not_count_as_committed),
         TEST(a_tiered_segment_without_indexes_is_downloaded),
         TEST(deleted_records_do_not_return),
         TEST(a_deleted_key_does_not_return),
