@@ -89,8 +89,7 @@ static void add_config(struct cluster_task *task, struct backup_cluster_topic *t
 
 static void add_topic(struct cluster_task *task, const struct image_topic *topic)
 {
-    if (internal_topic_by_name(topic->name) != NULL || topic->partition_count == 0 ||
-        strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) == 0) {
+    if (!backup_describes_topic(topic)) {
         return;
     }
     const struct image_configs *configs =

@@ -94,7 +94,7 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
         FOR_EACH_ITEM(named, response->topics) {
             const struct image_topic *topic =
                 image_topic_by_text(image, named->name.data, (size_t)named->name.size);
-            if (topic == NULL ||
+            if (topic == NULL || !backup_describes_topic(topic) ||
                 !tier_is_backed_up(offsets->tier,
                                    image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
                 continue;
@@ -289,13 +289,21 @@ static void continue_round(struct backup_offsets *offsets)
     }
 }
 
+bool backup_describes_topic(const struct image_topic *topic)
+{
+    return internal_topic_by_name(topic->name) == NULL && topic->partition_count > 0 &&
+           strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) != 0;
+}
+
 static void reset_ranges(struct backup_offsets *offsets, const struct image *image)
 {
     offsets->range_count = offsets->exposure_count = 0;
     offsets->max_exposure_ms = 0;
     FOR_EACH_TOPIC(topic, image) {
-        bool is_backed_up = tier_is_backed_up(
-            offsets->tier, image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name));
+        bool is_backed_up =
+            backup_describes_topic(topic) &&
+            tier_is_backed_up(offsets->tier,
+                              image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name));
         for (int32_t i = 0; is_backed_up && i < topic->partition_count; i++) {
             *MEM_PUSH(offsets->ranges, offsets->range_count, offsets->range_capacity) =
                 (struct backup_cluster_range){

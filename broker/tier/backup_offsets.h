@@ -6,6 +6,7 @@
 #include "broker/tier/saved_groups.h"
 
 struct image;
+struct image_topic;
 struct tier;
 
 /* The steps of a round, in order. Each begins when all requests of the previous one have ended. */
@@ -36,3 +37,6 @@ void backup_offsets_adopt(struct backup_offsets *offsets, const struct image *im
 void backup_offsets_describe(struct backup_offsets *offsets, struct backup_cluster *out,
                              struct arena *arena);
 void backup_offsets_free(struct backup_offsets *offsets);
+
+/* Returns false for the topics that the cluster's description omits, such as the internal ones. */
+bool backup_describes_topic(const struct image_topic *topic);

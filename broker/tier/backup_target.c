@@ -11,6 +11,7 @@
 #include "broker/tier/backup.h"
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
+enum { FORCED_ROLLS_BURST = 16, FORCED_ROLLS_PER_TARGET = 4 };
 enum { DELETION_GRACE_MS = 3600000 }; /* How far beyond its target a backup may delay deletions. */
 
 /* Returns the first offset that a restore would lack. A replica that has not seen the description
@@ -113,6 +114,18 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
     return status;
 }
 
+/* A token bucket limits these rolls, because each adds a segment and a point to the history. */
+static void force_roll(struct tiered_partition *partition, int64_t target_ms)
+{
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    int64_t cost_ms = MIN(target_ms / FORCED_ROLLS_PER_TARGET + 1, INT32_MAX);
+    int64_t refilled_ms = MAX(partition->rolls_refilled_ms, now_ms) + cost_ms;
+    if (refilled_ms - now_ms <= FORCED_ROLLS_BURST * cost_ms) {
+        partition->rolls_refilled_ms = refilled_ms;
+        log_roll(partition->log);
+    }
+}
+
 bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset)
 {
     struct tier *tier = partition->tier;
@@ -135,7 +148,7 @@ bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64
     }
     struct log_segment_info last;
     if (log_describe_segment(partition->log, *offset - 1, &last) && last.later_segments == 0) {
-        log_roll(partition->log);
+        force_roll(partition, target_ms);
     }
     tiered_partition_wake(partition);
     return true;

@@ -107,6 +107,7 @@ struct tiered_partition {
     struct verification *verification;
     struct description *description; /* NULL unless the replica leads, or just did. */
     int64_t roll_ms;                 /* When the log was last rolled for its backup target, or 0. */
+    int64_t rolls_refilled_ms; /* From this monotonic time on, deletions may force a full burst. */
     struct exposure exposure;
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
      */

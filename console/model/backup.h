@@ -37,6 +37,7 @@ struct model_restore {
     bool is_done;
     bool is_taking_over;
     bool has_omission;
+    int64_t at_ms; /* The value of --at, or 0. */
     int64_t partitions_done;
     int64_t total_bytes;
     int64_t restored_bytes;

@@ -84,6 +84,14 @@ static void save_object(void *ctx, const char *key, struct bytes *content)
     }
 }
 
+static void put_old_objects(const struct saved_objects *saved)
+{
+    for (size_t i = 0; i < saved->count; i++) {
+        sim_store_put(f.cluster->sim, arena_printf(&f.arena, "old/%s", saved->keys[i]),
+                      saved->contents[i].data, saved->contents[i].size);
+    }
+}
+
 static void replace_cluster(int count)
 {
     struct saved_objects saved = {0};
@@ -92,10 +100,7 @@ static void replace_cluster(int count)
     three_brokers_free(f.cluster);
     start_cluster(2, count);
     request.replication_factor = (int16_t)count;
-    for (size_t i = 0; i < saved.count; i++) {
-        sim_store_put(f.cluster->sim, arena_printf(&f.arena, "old/%s", saved.keys[i]),
-                      saved.contents[i].data, saved.contents[i].size);
-    }
+    put_old_objects(&saved);
 }
 
 static size_t count_old_objects(void)
@@ -722,6 +727,125 @@ static void without_a_history_the_skipped_records_are_reported(void **state)
     assert_int_equal(stable_offset(&f), 12);
 }
 
+static const partition_status *restore_without_checkpoint(const char *history_ms)
+{
+    request.checkpoint_id = BACKUP_NO_CHECKPOINT;
+    return restore_after_deletions(history_ms);
+}
+
+static void without_a_checkpoint_groups_get_the_whole_history(void **state)
+{
+    (void)state;
+    assert_int_equal(restore_without_checkpoint("86400000")->omission.size, 0);
+    assert_int_equal(stable_offset(&f), 0);
+    assert_int_equal(read_from("t", 0), END);
+}
+
+static void without_a_checkpoint_only_a_known_skip_is_reported(void **state)
+{
+    (void)state;
+    assert_contains(restore_without_checkpoint("0")->omission, "to 11 of partition 0");
+    damage_objects("old/*/checkpoints/*"); /* The newest offsets need no deleted record. */
+    request.name = wire_str("u");
+    assert_int_equal(restore()->partitions.items->omission.size, 0);
+}
+
+static void the_expiry_of_returned_records_is_reported(void **state)
+{
+    (void)state;
+    int64_t total_bytes = restore_after_deletions("86400000")->total_bytes;
+    request.name = wire_str("u");
+    ITEMS_NEW(&f.arena, request.configs, 1)->name = wire_str("retention.bytes");
+    request.configs.items->value =
+        wire_str(arena_printf(&f.arena, "%lld", (long long)total_bytes / 2));
+    assert_contains(restore()->partitions.items->omission, "retention removes offsets 6 to 9");
+}
+
+/* Saves the source's objects as a later state, and starts the source again with the same ids. */
+static void save_later_state(struct saved_objects *later)
+{
+    brokers_run(f.cluster, 8000);
+    sim_store_walk(f.cluster->sim, save_object, later);
+    three_brokers_free(f.cluster);
+    start_source(NULL);
+}
+
+/* The source changes to that state after two segments have been downloaded. */
+static struct uuid restore_while_source_changes(const struct saved_objects *later)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    request_download();
+    fail_gets(old_log_key(2 * SEGMENT));
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    brokers_run(f.cluster, 3000);
+    assert_int_equal(log_end(replica_log(brokers_replica(f.cluster, 1, "t"))), 2 * SEGMENT);
+    put_old_objects(later);
+    tiered_set_outage(f.cluster, false);
+    return id;
+}
+
+static void assert_other_history_is_refused(int record_count)
+{
+    struct saved_objects later = {0};
+    brokers_cycle_power(f.cluster);
+    brokers_run(f.cluster, 3000);
+    brokers_produce(f.cluster, "t", record_count);
+    save_later_state(&later);
+    const topic_status *status = status_after(40000, restore_while_source_changes(&later));
+    assert_int_equal(status->state, RESTORE_RECORDS);
+    assert_contains(status->partitions.items->error_message, "restore it again with --at");
+}
+
+static void a_retry_does_not_continue_in_another_history(void **state)
+{
+    (void)state;
+    assert_other_history_is_refused(END + 1);
+}
+
+static void a_retry_does_not_end_at_a_shorter_history(void **state)
+{
+    (void)state;
+    assert_other_history_is_refused(SEGMENT + 1);
+}
+
+static void a_group_that_begins_during_the_restore_skips_nothing(void **state)
+{
+    (void)state;
+    struct saved_objects later = {0};
+    brokers_produce(f.cluster, "t", END + 1);
+    brokers_run(f.cluster, 8000);
+    commit("g", 8);
+    save_later_state(&later);
+    await_done(restore_while_source_changes(&later));
+    assert_int_equal(stable_offset(&f), 0);
+}
+
+static void an_idle_consumer_adds_no_checkpoints_with_a_default_target(void **state)
+{
+    (void)state;
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "remote.backup.target.ms", "60000");
+    commit_and_save("g", 0);
+    size_t count = count_checkpoints_after(6000);
+    commit_and_save("g", 0);
+    assert_int_equal(count_checkpoints_after(0), count);
+}
+
+static void deletions_force_a_limited_number_of_uploads(void **state)
+{
+    (void)state;
+    keep_history("t", "86400000");
+    for (int end = 1; end <= 18; end++) {
+        brokers_produce(f.cluster, "t", 1);
+        assert_int_equal(delete_records("t", -1), end);
+    }
+    assert_int_equal(tiered_object_count(f.cluster), 16 * OBJECTS_PER_SEGMENT);
+    brokers_run(f.cluster, 3600000 / 4);
+    brokers_produce(f.cluster, "t", 1);
+    delete_records("t", -1);
+    assert_int_equal(tiered_object_count(f.cluster), 17 * OBJECTS_PER_SEGMENT);
+}
+
 static void a_deletion_uploads_first_but_survives_an_outage(void **state)
 {
     (void)state;
@@ -978,6 +1102,14 @@ int main(void)
         RESTORE_TEST(only_changes_add_checkpoints_and_at_a_limited_rate),
         RESTORE_TEST(deleted_records_return_if_a_group_resumes_before_them),
         RESTORE_TEST(without_a_history_the_skipped_records_are_reported),
+        RESTORE_TEST(without_a_checkpoint_groups_get_the_whole_history),
+        RESTORE_TEST(without_a_checkpoint_only_a_known_skip_is_reported),
+        RESTORE_TEST(the_expiry_of_returned_records_is_reported),
+        RESTORE_TEST(a_retry_does_not_continue_in_another_history),
+        RESTORE_TEST(a_retry_does_not_end_at_a_shorter_history),
+        RESTORE_TEST(a_group_that_begins_during_the_restore_skips_nothing),
+        RESTORE_TEST(an_idle_consumer_adds_no_checkpoints_with_a_default_target),
+        RESTORE_TEST(deletions_force_a_limited_number_of_uploads),
         RESTORE_TEST(a_deletion_uploads_first_but_survives_an_outage),
         RESTORE_TEST(a_repartition_topic_keeps_what_its_backup_lacks),
         RESTORE_TEST(an_earlier_time_selects_its_offsets_and_settings),

@@ -303,10 +303,6 @@ static enum err fill_read_topic(struct catalog_page *page, struct wire_value ent
 
 static enum err fill_topic(struct catalog_page *page, int32_t index, struct wire_value entry)
 {
-    if (index < page->cluster.topics.count && page->request->at_ms > 0) {
-        page->location.topic_id = page->cluster.topics.items[index].topic_id;
-        return fill_read_topic(page, entry);
-    }
     if (index < page->cluster.topics.count) {
         ((struct describe_backup_response_topic *)entry.at)->time_ms = page->cluster.time_ms;
         return fill_copy(page, index, entry);

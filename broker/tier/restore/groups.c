@@ -4,7 +4,8 @@
  * its first offset later resumes where the log then started, because auto.offset.reset could skip
  * records.
  *
- * Failure modes: if a running source has deleted the checkpoint, the next older one is used. */
+ * Failure modes: if a running source has deleted the checkpoint, the next older one is used.
+ * Without one, the groups start at the oldest record of the history. */
 #include "broker/tier/format/backup_checkpoints.h"
 #include "broker/tier/restore/restore_internal.h"
 
@@ -71,12 +72,30 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
         next->offset =
             MAX(next->offset, range != NULL && !next->is_outdated ? range->start_offset : 0);
         int64_t *from = &out->from_offsets[next->partition];
-        if (checkpoint->checkpoint_id > 0 && (*from < 0 || next->offset < *from)) {
+        if (checkpoint->checkpoint_id != 0 && (*from < 0 || next->offset < *from)) {
             *from = next->offset;
         }
         out->items[count++] = *next;
     }
     out->count = count;
+}
+
+/* Offsets that are too new to restore still prove that the groups need the records after them. */
+static enum err
+find_needed_offsets(const struct remote_call *call, const struct backup_location *source,
+                    const restored_topic *topic, const struct backup_cluster *newest,
+                    struct restored_groups *out, struct arena *arena, struct err_text *text)
+{
+    struct backup_checkpoints all = {0};
+    enum err e = backup_list_checkpoints(call, source, &all, text);
+    struct checkpoint_search oldest = {.max_id = all.count > 0 ? all.items[0].id : INT64_MAX};
+    mem_free(all.items);
+    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(backup_find_checkpoint(call, source, newest, &oldest, arena, text));
+    struct restored_groups later = {0};
+    plan_groups(&later, topic, oldest.found.time_ms >= 0 ? &oldest.found : newest, newest, arena);
+    out->needed_offsets = later.from_offsets;
+    return ERR_NONE;
 }
 
 enum err restore_plan_groups(const struct remote_call *call, const restored_topic *topic,
@@ -90,5 +109,9 @@ enum err restore_plan_groups(const struct remote_call *call, const restored_topi
     RETURN_IF_ERROR(backup_find_checkpoint(call, &source, newest, &search, arena, text));
     *out = (struct restored_groups){.omission = newest->omission};
     plan_groups(out, topic, &search.found, newest, arena);
+    out->needed_offsets = out->from_offsets;
+    if (search.found.checkpoint_id == BACKUP_NO_CHECKPOINT && out->count > 0) {
+        return find_needed_offsets(call, &source, topic, newest, out, arena, text);
+    }
     return ERR_NONE;
 }

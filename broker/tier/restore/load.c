@@ -6,11 +6,13 @@
  *
  * Failure modes: every replica's log is a prefix of the same records, so a new attempt or a new
  * leader continues at its log end offset. If the indexes of the last segment are damaged, the log
- * restarts before that segment, which is downloaded. */
+ * restarts before that segment, which is downloaded. Each attempt selects its recovery point again,
+ * and fails if a running source has replaced the loaded records after a loss. */
 #include "broker/log/log.h"
 #include "broker/log/repair/local_start.h"
 #include "broker/log/write/txn_marker.h"
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_settings.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_restores.h"
@@ -59,6 +61,27 @@ static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
     }
 }
 
+/* The preview counts only the expired records of the recovery point itself. */
+static void report_expired_extension(struct partition_restore *r)
+{
+    const struct restore_plan *plan = &r->attempt.plan;
+    const struct log_config *config = log_configuration(r->target.log);
+    struct restored_settings limits = {.retention_ms = config->retention_ms,
+                                       .retention_bytes = config->retention_bytes};
+    struct describe_backup_response_partition counts;
+    backup_settings_count_expired(&limits, &plan->description, env_timestamp_ms(r->tier->env),
+                                  &counts);
+    if (plan->is_extended && config->cleanup_delete && counts.expired_offset_count > 0) {
+        long long start = plan->description.log_start_offset;
+        r->status.omission = wire_str(arena_printf(
+            &r->arena,
+            "retention removes offsets %lld to %lld, which a group needs (to keep them, delete the "
+            "topic and restore it with retention.ms=-1 retention.bytes=-1)%s%s",
+            start, start + counts.expired_offset_count - 1, r->status.omission.size > 0 ? "; " : "",
+            r->status.omission.data));
+    }
+}
+
 /* The report comes from the log, because an earlier leader may have written the markers. */
 static void finish_loading(struct partition_restore *r)
 {
@@ -82,6 +105,7 @@ static void finish_loading(struct partition_restore *r)
                                   (long long)plan->description.log_start_offset,
                                   (long long)plan->description.end_offset - 1, plan->omission));
     }
+    report_expired_extension(r);
     ITEMS_RESERVE(&r->arena, status->aborted, RESTORE_LISTED_TRANSACTIONS);
     (void)log_each_aborted_txn(log, status->end_offset, INT64_MAX, list_aborted, r);
     bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
@@ -361,6 +385,32 @@ void restore_record_segments(struct partition_restore *r)
     r->step = borrow_segments;
 }
 
+/* Returns -1 if the description does not know the leader epoch of that offset. */
+static int32_t described_epoch_at(const struct backup_partition *source, int64_t offset)
+{
+    const struct backup_partition_segment *segment =
+        ARRAY_FIND(s, source->segments.items, source->segments.count, s->valid_end > offset);
+    int32_t epoch = -1;
+    if (segment != NULL) {
+        FOR_EACH_ITEM(entry, segment->epochs) {
+            epoch = entry->offset <= offset ? entry->leader_epoch : epoch;
+        }
+    }
+    return epoch;
+}
+
+/* Two logs that have the same leader epoch at an offset are equal up to that offset (KIP-101). */
+static bool diverges_from_plan(const struct log *log, const struct restore_plan *plan)
+{
+    const struct backup_partition *source = &plan->description;
+    int64_t end = MIN(log_assigned_end(log), source->end_offset);
+    if (end < log_assigned_end(log) && plan->omission[0] == '\0') {
+        return true;
+    }
+    int32_t epoch = described_epoch_at(source, end - 1);
+    return end > log_start(log) && epoch >= 0 && epoch != log_epoch_at(log, end - 1);
+}
+
 static void apply_plan(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
@@ -392,6 +442,11 @@ static void apply_plan(struct partition_restore *r)
         a->error = ERR_FAIL(&a->text, ERR_STALE,
                             "the source's leader epoch has overtaken this "
                             "topic's; delete the topic and restore it again");
+    } else if (diverges_from_plan(log, &a->plan)) {
+        a->error =
+            ERR_FAIL(&a->text, ERR_STALE,
+                     "the source's newest recovery point no longer has the records that were "
+                     "already restored; delete the topic and restore it again with --at");
     } else if (a->borrowed_count > 0) {
         restore_record_segments(r);
     } else {

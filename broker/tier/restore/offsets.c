@@ -95,7 +95,7 @@ static void report_omissions(struct partition_restore *r)
     int32_t count = 0;
     int32_t last = 0;
     for (int32_t i = 0; i < r->topic.partition_count; i++) {
-        int64_t from = a->groups.from_offsets[i];
+        int64_t from = a->groups.needed_offsets[i];
         if (from >= 0 && from < a->partitions[i].start_offset) {
             count++;
             last = i;
@@ -106,7 +106,7 @@ static void report_omissions(struct partition_restore *r)
             r, wire_str(arena_printf(&a->arena,
                                      "groups skip records in %d partition(s), such as offsets %lld "
                                      "to %lld of partition %d, which the backup does not have",
-                                     count, (long long)a->groups.from_offsets[last],
+                                     count, (long long)a->groups.needed_offsets[last],
                                      (long long)a->partitions[last].start_offset - 1, last)));
     }
 }

@@ -35,6 +35,7 @@ struct restore_request {
     struct restored_groups groups; /* Zeroed if none are restored. */
     struct update_restore_request update;
     struct controller_request call;
+    bool has_older_broker; /* It cannot read a row that has a checkpoint. */
     bool is_checked;
     struct claim_prefix_response claim;
     int32_t job_count;
@@ -88,11 +89,13 @@ static enum err read_point(const struct remote_call *call, struct backup_selecti
     RETURN_IF_ERROR(backup_select_point(call, &plan->source, &history,
                                         (struct backup_selection){selection.at_ms, -1},
                                         &plan->description, problems, arena, text));
-    plan->is_extended =
-        selection.from_offset >= 0 && selection.from_offset < plan->description.log_start_offset;
-    return plan->is_extended ? backup_select_point(call, &plan->source, &history, selection,
-                                                   &plan->description, problems, arena, text)
-                             : ERR_NONE;
+    int64_t start = plan->description.log_start_offset;
+    if (selection.from_offset >= 0 && selection.from_offset < start) {
+        RETURN_IF_ERROR(backup_select_point(call, &plan->source, &history, selection,
+                                            &plan->description, problems, arena, text));
+    }
+    plan->is_extended = plan->description.log_start_offset < start;
+    return ERR_NONE;
 }
 
 enum err restore_plan_partition(const struct remote_call *call, const restored_topic *topic,
@@ -216,7 +219,7 @@ static enum err plan_offsets(struct restore_request *r, const struct remote_call
         RETURN_IF_ERROR(choose_checkpoint(r, call, newest, text));
     }
     RETURN_IF_ERROR(restore_plan_groups(call, &r->topic, newest, &r->groups, &r->arena, text));
-    if (r->groups.count == 0 && newest->time_ms > 0) {
+    if (r->has_older_broker && r->groups.count == 0 && newest->time_ms > 0) {
         r->topic.checkpoint_id = 0; /* Nodes of release 0.10.0 can then take part. */
     }
     return ERR_NONE;
@@ -430,6 +433,7 @@ struct restore_request *restore_request_start(struct tier *tier,
                         wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);
     }
     r->settings = backup_settings_copy(tier->config.settings, &r->arena);
+    r->has_older_broker = tier->has_older_broker;
     r->update.replication_factor = r->body.replication_factor;
     r->topic = (restored_topic){.key_prefix = r->body.key_prefix.size >= 0
                                                   ? r->body.key_prefix

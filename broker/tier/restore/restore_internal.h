@@ -26,7 +26,8 @@ struct restored_groups {
         struct wire_str metadata;
     } * items;
     int32_t count;
-    int64_t *from_offsets;    /* For each partition, the first record that a group needs, or -1. */
+    int64_t *from_offsets; /* For each partition, the first record that a group may need, or -1. */
+    int64_t *needed_offsets;  /* Likewise, the first one that a group is known to need. */
     struct wire_str omission; /* Why the backup lacks groups, or empty. */
 };
 

@@ -181,7 +181,8 @@ static bool plan_topic(struct action_plan *plan, const struct catalog *c, const 
     const struct model_restore *earlier = backup_find_restore(m, name);
     const struct model_topic *live = model_find_topic(m, name);
     /* In a cluster with the source's id and prefix, the name now selects the restored topic. */
-    bool repeats = earlier != NULL && strcmp(earlier->key_prefix, c->key_prefix) == 0 &&
+    bool repeats = earlier != NULL && earlier->at_ms == o->at_ms &&
+                   strcmp(earlier->key_prefix, c->key_prefix) == 0 &&
                    wire_str_is(c->source->cluster_id, earlier->cluster_id) &&
                    (uuid_equal(&earlier->source_id, &t->is.topic_id) ||
                     (live != NULL && uuid_equal(&live->id, &t->is.topic_id)));
@@ -414,7 +415,8 @@ static enum batch_step follow_restore(struct action *a, const struct model *m, c
             backup_find_restore(m, row->detail)->has_omission &&
             !ARRAY_ANY(known, a->plan.omissions, a->plan.omission_count,
                        strcmp(known->name, row->detail) == 0)) {
-            action_leave_out(&a->plan, row->detail, -1, "what `barnabas backup status` names");
+            action_leave_out(&a->plan, row->detail, -1,
+                             "some records or group offsets; `barnabas backup status` lists them");
         }
     }
     return step;

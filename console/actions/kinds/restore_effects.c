@@ -77,7 +77,8 @@ void restore_effects_add_topic(struct restore_effects *effects, struct action_pl
     effects->expired_offsets = model_sum(effects->expired_offsets, expired_offsets);
     if (t->transfer == BACKUP_TRANSFER_TAKE_OVER && !effects->catalog->options.borrows) {
         effects->copied_bytes = model_sum(effects->copied_bytes, kept_bytes);
-    } else if (t->transfer != BACKUP_TRANSFER_DOWNLOAD && t->is.is_tiered) {
+    } else if (t->transfer != BACKUP_TRANSFER_DOWNLOAD &&
+               (t->is.is_tiered || !effects->catalog->has_old_broker)) {
         effects->borrowed_bytes = model_sum(effects->borrowed_bytes, kept_bytes);
     }
     add_overrides(plan, t, effects->model);
@@ -110,8 +111,9 @@ void restore_effects_review(const struct restore_effects *effects, struct action
                     TEXT_SIZE(effects->expired_bytes));
     }
     if (!catalog_has_settings(c) && c->source->time_ms >= 0) {
-        PLAN_NOTE(plan, "Release 0.10.0 wrote or read the backup, so inherited settings and blocks "
-                        "are missing.");
+        PLAN_NOTE(plan, "%s release 0.10.0, so inherited settings and blocks are missing.",
+                  c->has_old_broker ? "A broker of this cluster runs"
+                                    : "The backup was written by");
     }
     if (effects->widened_topic_count > 0) {
         PLAN_NOTE(plan, "More principals than in the source get access to %d topic%s; see above.",

@@ -173,6 +173,7 @@ static struct model_restore read_restore(struct arena *arena,
         t->source_topic_id,
         t->state == RESTORE_DONE,
         t->is_taking_over,
+        .at_ms = MAX(t->at_ms, 0),
         .error = t->error_message.size > 0 ? wire_str_dup(arena, t->error_message) : NULL};
     FOR_EACH_ITEM(p, t->partitions) {
         r.partitions_done += p->is_done;

@@ -60,6 +60,7 @@ struct field_table restore_fields = TABLE(
     {5, AT(is_done), FIELD_FLAG, JSON("done", FLAG, "Clients can use the topic")},
     {6, AT(is_taking_over), FIELD_FLAG},
     {14, AT(has_omission), FIELD_FLAG},
+    {15, AT(at_ms), FIELD_TIME},
     {7, AT(partitions_done), FIELD_QUANTITY, JSON("partitions_done", COUNT, "Restored partitions")},
     {8, AT(total_bytes), FIELD_QUANTITY, OUTPUT("total_bytes", BYTES, "of", "The data to restore")},
     {9, AT(restored_bytes), FIELD_QUANTITY,
