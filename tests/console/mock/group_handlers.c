@@ -25,7 +25,7 @@ const void *mock_list_groups(struct mock_call *call)
         if (mock_coordinator(c, &c->groups[i]) == call->broker) {
             r->groups.items[count++] = (struct list_groups_response_group){
                 wire_str(c->groups[i].name), wire_str("consumer"), wire_str(c->groups[i].state),
-                wire_str(c->groups[i].type)};
+                .group_type = wire_str(c->groups[i].type)};
         }
     }
     r->groups.count = count;
