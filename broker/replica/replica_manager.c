@@ -124,7 +124,8 @@ static void apply_retention(struct replica *replica)
     if (!may_delete && start == log_assigned_end(replica->log)) {
         log_roll(replica->log); /* The active segment has only deleted records. */
     }
-    log_apply_retention(replica->log, may_delete ? replica->high_watermark : start);
+    int64_t limit = tiered_partition_retention_limit(replica->backup, replica->high_watermark);
+    log_apply_retention(replica->log, may_delete ? limit : start);
     if (log_start(replica->log) == start) {
         return;
     }

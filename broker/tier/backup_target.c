@@ -153,3 +153,21 @@ bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64
     tiered_partition_wake(partition);
     return true;
 }
+
+/* An outage of the store must not fill the disk, so the wait ends with the target. */
+int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
+                                         int64_t high_watermark)
+{
+    if (partition == NULL) {
+        return high_watermark;
+    }
+    const struct tier *tier = partition->tier;
+    const struct image_configs *configs =
+        image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, partition->remote->topic);
+    int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
+    struct backup_status status = tiered_partition_backup(partition);
+    bool waits = env_now_ms(tier->env) - status.exposed_since_ms < target_ms &&
+                 tier_history_ms(tier, configs) > 0 && !log_disk_is_full(partition->log);
+    return waits ? MIN(high_watermark, MAX(status.end_offset, log_start(partition->log)))
+                 : high_watermark;
+}

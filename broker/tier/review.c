@@ -143,6 +143,7 @@ void tiered_partition_skip_deleted(struct tiered_partition *partition)
 static void apply_retention(struct tiered_partition *partition)
 {
     struct tier_view view = tiered_partition_view(partition);
+    view.log.high_watermark = tiered_partition_retention_limit(partition, view.log.high_watermark);
     int64_t start =
         retention_plan_start(&view, log_expired_end(partition->log, view.log.high_watermark));
     if (start == view.log.start) {

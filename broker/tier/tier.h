@@ -160,6 +160,11 @@ struct backup_health {
 /* Returns what the leader's checks of the store have found. `partition` may be NULL. */
 struct backup_health tiered_partition_backup_health(const struct tiered_partition *partition);
 
+/* Returns the offset up to which the leader's retention may delete records. It is below the high
+ * watermark while records are on their way to the backup's history. `partition` may be NULL. */
+int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
+                                         int64_t high_watermark);
+
 /* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
  * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of
  * -1. The state is LOG_DAMAGE_REPAIRING if this replica has the records, and otherwise

@@ -732,6 +732,26 @@ static void a_file_without_the_history_does_not_shorten_it(void **state UNUSED)
     assert_int_equal(references_history_policy(leader()->backup).history_ms, 1);
 }
 
+static void retention_waits_for_the_upload_until_the_target_is_missed(void **state UNUSED)
+{
+    t = tiered_brokers_new(1, ONE_BROKER,
+                           (const char *[]){"remote.backup.target.min.ms=1",
+                                            "log.initial.task.delay.ms=0",
+                                            "log.retention.check.interval.ms=100", NULL});
+    create_untiered_topic("delete");
+    configure("remote.backup.target.ms", "20000");
+    configure("retention.ms", "1");
+    for (int round = 1; round <= 3; round++) {
+        tiered_set_outage(t, round == 3);
+        put("key", "value");
+        brokers_run(t, 22000);
+        assert_int_equal(log_start(leader()->log), round);
+        assert_int_equal(described()->segments.count, MIN(round, 2));
+        configure("remote.storage.enable", "true");
+        brokers_run(t, 2000);
+    }
+}
+
 static void only_a_new_cluster_has_a_history_by_default(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
@@ -1166,6 +1186,8 @@ int main(void)
         cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(retention_waits_for_the_upload_until_the_target_is_missed,
+                                  end_cluster),
         cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
         cmocka_unit_test_teardown(a_deletion_needs_room_for_its_recovery_points, end_cluster),
         cmocka_unit_test_teardown(a_file_without_the_history_does_not_shorten_it, end_cluster),

@@ -62,7 +62,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     const struct list_deleted_topics_response *held = spec->queried;
     bool keeps_points = held != NULL && held->backup_history_ms > 0;
     if (keeps_points) {
-        PLAN_DETAIL(plan, "backup", "its recovery points are kept for %s",
+        PLAN_DETAIL(plan, "backup",
+                    "its recovery points are kept for %s, but lack what is not uploaded yet",
                     TEXT_AGE(held->backup_history_ms));
     }
     if (t->internal) {

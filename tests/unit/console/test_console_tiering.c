@@ -108,8 +108,9 @@ static void report(struct model *m, int64_t failing_ms, bool is_store_failing)
     int64_t since_ms = failing_ms < 0 ? -1 : UPTIME_MS - failing_ms;
     struct describe_statistics_response_remote_log log = {
         9000, 9900, 9900 * KIB, 120 * KIB, 64 * KIB, since_ms, wire_str("a segment is damaged")};
-    struct describe_statistics_response_remote_storage storage = {
-        is_store_failing ? since_ms : -1, wire_str("no such bucket"), true, WIRE_STR_NULL};
+    struct describe_statistics_response_remote_storage storage = {is_store_failing ? since_ms : -1,
+                                                                  wire_str("no such bucket"), true,
+                                                                  WIRE_STR_NULL, WIRE_STR_NULL};
     struct describe_statistics_response_partition partition = {.is_leader = true,
                                                                .high_watermark = 10000,
                                                                .log_end_offset = 10000,
