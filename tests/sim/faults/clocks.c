@@ -112,10 +112,8 @@ void clocks_on_start(struct server *server)
     struct simulation *run = server->simulation;
     /* A node needs its stored time to have a right one until it hears a peer. */
     bool is_restored = run->restoring && run->wiped == server;
-    bool has_never_stored = !server->clock.was_alone &&
-                            !sim_disk_exists(server->node, SERVER_METADATA_DIR "/.barnabas-clock");
     if (server->clock.years_ms < 0 &&
-        (is_restored || has_never_stored || server->clock.data_losses != server->data_losses)) {
+        (is_restored || server->clock.data_losses != server->data_losses)) {
         set_clock(server, server->clock.minutes_ms, 0);
     }
     if (run->clock_jumps && run->server_count == 1 && !run->recovering &&
@@ -137,9 +135,11 @@ static void check_server(struct server *server)
     const struct env *env = sim_node_env(server->node);
     int64_t true_ms = env_wall_ms(env) - server->clock.minutes_ms - server->clock.years_ms;
     int64_t ahead_ms = env_expiry_ms(env) - true_ms;
-    /* A node that has never had a trusted time counts from 0, and has only its wall clock. */
-    bool has_no_right_time =
-        server->clock.was_alone && server->clock.years_ms < 0 && clock_trusted_ms(env) < YEAR_MS;
+    /* A node that has never had a trusted time counts from 0, and has only its wall clock.
+     * If it has peers, it must learn their time before it serves clients or leads the quorum. */
+    bool may_stamp = server->ready || quorum_leader(server->broker->quorum) == server->id;
+    bool has_no_right_time = (server->clock.was_alone || !may_stamp) &&
+                             server->clock.years_ms < 0 && clock_trusted_ms(env) < YEAR_MS;
     int64_t behind_ms = has_no_right_time ? 0 : true_ms - env_retention_start_ms(env);
     if (MAX(ahead_ms, behind_ms) > ERROR_MAX_MS) {
         report_violation(&server->simulation->status,
