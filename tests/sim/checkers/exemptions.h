@@ -72,6 +72,8 @@
       "The high watermark of a follower may fall when it truncates damage to fetch it again.")     \
     X(RESTARTING_LOG, SKIPPED,                                                                     \
       "The high watermark of a replica without committed local records may fall.")                 \
+    X(REPLACED_LOG, SKIPPED,                                                                       \
+      "Before it serves anyone, an uncleanly elected leader may replace its log from the store.")  \
     X(PENDING_RESTORE, SKIPPED,                                                                    \
       "A topic that is being restored has no committed records until it opens to clients.")        \
     X(DAMAGED_REPLICA, SKIPPED,                                                                    \

@@ -264,6 +264,10 @@ static int64_t lowest_next_high_watermark(const struct replica *replica,
      * copies. */
     bool may_restart = high < log_local_start(log) && !replica->leading &&
                        faults_has_lost_segment(server, tracked);
+    if (exempt(EXEMPT_REPLACED_LOG,
+               replica->store_recovery == STORE_RECOVERY_STARTED && !replica->leading)) {
+        return 0;
+    }
     bool may_fall = high <= first || may_restart;
     if (may_fall && high > 0) {
         exemption_count(EXEMPT_RESTARTING_LOG);

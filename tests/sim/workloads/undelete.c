@@ -58,11 +58,12 @@ struct generation {
     int count;
     int64_t ends[PARTITIONS];
     int32_t clean_since_epoch[PARTITIONS];
-    int last_txn[PARTITIONS]; /* A transaction sends a partition at most one batch. */
-    int32_t commit_epoch;     /* at most the coordinator epoch of acked_commit */
-    int64_t acked_commit;     /* 0 if there is none */
-    int64_t unknown_commit;   /* the first commit that may still take effect, or 0 */
-    int verified;             /* the records that were read, and then 1 for the group offset */
+    int32_t sole_holder[PARTITIONS]; /* the only complete replica of the last hold, or 0 */
+    int last_txn[PARTITIONS];        /* A transaction sends a partition at most one batch. */
+    int32_t commit_epoch;            /* at most the coordinator epoch of acked_commit */
+    int64_t acked_commit;            /* 0 if there is none */
+    int64_t unknown_commit;          /* the first commit that may still take effect, or 0 */
+    int verified; /* the records that were read, and then 1 for the group offset */
 };
 
 struct undelete_workload {
@@ -475,19 +476,25 @@ static void note_loss(struct undelete_workload *w, const struct generation *g, i
     }
 }
 
-static void check_held(struct undelete_workload *w, const struct generation *g)
+static void check_held(struct undelete_workload *w, struct generation *g)
 {
+    const struct simulation *run = w->actor.simulation;
     struct arena arena = {0};
     struct held_topic topic;
     struct held_topic_state state;
     bool is_held = held_topic_get(image_of(w), &g->id, &arena, &topic) &&
                    held_topic_get_state(image_of(w), &topic, &arena, &state);
     for (int32_t i = 0; is_held && i < PARTITIONS; i++) {
-        bool has_replica = false;
+        int holders = 0;
         FOR_EACH_ITEM(id, state.partitions.items[i].complete) {
-            has_replica |= *id >= 0;
+            if (*id >= 0) {
+                g->sole_holder[i] = holders++ == 0 ? *id : 0;
+            }
         }
-        if (!has_replica) {
+        /* An old copy of a disk must cost nothing, unless it replaces the only complete replica. */
+        w->had_disk_fault |=
+            run->restoring && run->wiped != NULL && run->wiped->id == g->sole_holder[i];
+        if (holders == 0) {
             note_loss(w, g, i, "is listed as lost");
         }
     }
@@ -603,7 +610,9 @@ static void step(struct actor *actor)
     struct generation *live = check_live(w);
     struct generation *other = &w->generations[random_below(run, w->count)];
     int64_t what = random_below(run, 100);
-    check_held(w, other);
+    FOR_EACH_MUTABLE(g, w->generations, w->count) {
+        check_held(w, g);
+    }
     if (w->in_flight) {
         return;
     }
