@@ -103,6 +103,9 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
 {
     const struct purge_query *p = spec->queried;
     const struct catalog_topic *t = purged_topic(p);
+    if (t == NULL || t->partitions.count == 0) {
+        return ERR_FAIL(text, false, "topic %s has no backup", spec->topic);
+    }
     bool has_loss = false;
     action_resource_begin(plan, t->partitions.count);
     text_add(plan->title, "Purge the recovery points of %s", TEXT_SAFE(spec->topic));
@@ -130,7 +133,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
                       : "");
     text_format(plan->confirm_name, "%s", spec->topic);
     plan->possible = plan->needs_verification = true;
-    return ERR_FAIL(text, plan->row_count > 0, "topic %s has no backup", spec->topic);
+    return true;
 }
 
 static void format_purged(const struct action_row *row, char out[TEXT_MAX])
