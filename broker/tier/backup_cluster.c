@@ -448,15 +448,15 @@ void cluster_description_review(struct tier *tier)
     int64_t now_ms = env_now_ms(tier->env);
     if (cluster == NULL && leads) {
         cluster = tier->cluster = mem_zalloc(sizeof *cluster);
-        *cluster = (struct cluster_description){.leader_epoch = first->leader_epoch,
-                                                .started_ms = -1,
-                                                .tier = tier,
-                                                .topic_id = topic->id,
-                                                .cursor.epoch = image_offset(image),
-                                                .offsets = {tier, submit_cluster_task},
-                                                .current.id =
-                                                    image_offset(image) * CHECKPOINT_IDS_PER_WRITER,
-                                                .checkpoint_due_ms = INT64_MIN};
+        *cluster = (struct cluster_description){
+            .leader_epoch = first->leader_epoch,
+            .started_ms = -1,
+            .tier = tier,
+            .topic_id = topic->id,
+            .cursor.epoch = image_offset(image),
+            .offsets = {.tier = tier, .done = submit_cluster_task},
+            .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER,
+            .checkpoint_due_ms = INT64_MIN};
     }
     if (cluster == NULL || cluster->is_running) {
         return;

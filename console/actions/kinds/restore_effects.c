@@ -34,7 +34,8 @@ static bool add_gains(const struct restore_effects *effects, struct action_plan 
 {
     const struct catalog *c = effects->catalog;
     struct security_list current = effects->model->security.entries[SECURITY_ACL];
-    struct topic_access before = {t->name, {c->entries}, c->blocked, c->source->default_access};
+    struct topic_access before = {
+        t->name, {c->entries}, c->blocked, (enum backup_access)c->source->default_access};
     struct topic_access after = {name, {current}, effects->blocked, c->default_access};
     if (effects->model->security.no_authorizer) {
         after.default_access = BACKUP_ACCESS_UNCHECKED;
@@ -53,7 +54,8 @@ static bool add_gains(const struct restore_effects *effects, struct action_plan 
     for (enum acl_operation operation = ACL_READ; operation <= ACL_WRITE; operation++) {
         char *names = TEXT_BUFFER;
         if (topic_access_format_gains(&before, &after, operation, names)) {
-            add_effect(plan, TEXT_FORMAT("grants %s to %s", acl_operation_name(operation), names));
+            add_effect(plan,
+                       TEXT_FORMAT("grants %s to %s", acl_operation_name((int)operation), names));
         }
     }
     return plan->row_count > first;
