@@ -318,6 +318,7 @@ ACTIONS = {
     **dict.fromkeys(['policy set', 'policy delete'], Elsewhere('tests/console/test_security.py')),
     **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
     **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
+    'backup purge': Elsewhere('tests/integration/test_recovery_points.py'),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
     'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
