@@ -71,7 +71,7 @@ public class SettingsTable {
         intend("extra", "clock.confirmed.time.ms");
         intend("extra", "deleted.topic.retention.ms");
         // Kafka has no backups.
-        intend("extra", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
+        intend("extra", "remote.backup.history.ms", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
         // Kafka's elections ignore remote storage.
         intend("extra", "remote.backup.election.timeout.ms");
         // Kafka has no cache of recent batches.
