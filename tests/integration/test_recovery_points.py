@@ -108,6 +108,7 @@ class RecoveryPoints(unittest.TestCase):
         self.assertEqual(self.cluster.rows('backup list orders --points')[0]['log_start_offset'], 0)
         self.assertTrue(self.stores('secret'))
         self.command('backup purge orders --confirm orders')
+        self.assertIn('cannot be undone', self.command('change undo last', 1))
         self.cluster.until('the erasure', lambda: not self.stores('secret'))
         before = now()
         self.command('topic truncate orders --confirm orders')
