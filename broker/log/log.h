@@ -117,13 +117,14 @@ int log_dir_partition_count(const struct log_dir *dir);
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
                           const char *reason, log_done_fn *done, void *ctx);
 /* Like log_dir_rename_stray, for a partition that the metadata does not assign to this broker. A
- * later log_open() with its topic id takes the directory back (dir/held_logs.h), unless that id is
- * unknown or equals `rejected_id`, which may be NULL. */
+ * later log_open() with its topic id takes the directory back (set_aside/held_logs.h), unless that
+ * id is unknown or equals `rejected_id`, which may be NULL. */
 void log_dir_rename_unassigned(struct log_dir *dir, const char *topic, int32_t partition,
                                const struct uuid *rejected_id, const char *reason,
                                log_done_fn *done, void *ctx);
-/* A directory that log_dir_set_aside has renamed, and the offsets with which its log was closed. */
-struct set_aside_log {
+/* A directory that log_dir_rename_outdated has renamed, and the offsets with which its log was
+ * closed. */
+struct outdated_log {
     char *path;
     int64_t start_offset;
     int64_t end_offset;
@@ -132,16 +133,16 @@ struct set_aside_log {
 /* Like log_dir_rename_stray, for a directory that the caller will pass to log_dir_remove_stray.
  * `kept` has the offsets of a log that may be put back; with NULL, the next start removes the
  * directory. Returns its new path, which is valid until `done` returns. */
-const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                              const struct set_aside_log *kept, log_done_fn *done, void *ctx);
+const char *log_dir_rename_outdated(struct log_dir *dir, const char *topic, int32_t partition,
+                                    const struct outdated_log *kept, log_done_fn *done, void *ctx);
 /* Returns true, once, for a directory that was kept before the last restart. The caller frees
  * old->path. The high watermark is 0. */
-bool log_dir_take_set_aside(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
-                            struct set_aside_log *old);
+bool log_dir_take_outdated(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
+                           struct outdated_log *old);
 /* Gives such a directory its name back, and deletes the partition's current one. That log must be
  * closed, and be the shorter one. `old` is copied. Errors are as for the rename. */
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
-                      const struct set_aside_log *old, log_done_fn *done, void *ctx);
+                      const struct outdated_log *old, log_done_fn *done, void *ctx);
 /* Removes such a directory in the background. A failure is only logged. */
 void log_dir_remove_stray(struct log_dir *dir, const char *path);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are
@@ -446,8 +447,8 @@ void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *foun
  * the log, which restarts at its log start offset, or at `offset` if that is lower. */
 void log_truncate(struct log *log, int64_t offset);
 /* Like log_truncate, for records that may have been acknowledged. Their local bytes are kept in
- * .discarded files (trim/set_aside.h). Bytes that cannot be read, or have no space, are logged and
- * lost. */
+ * .discarded files (set_aside/discarded.h). Bytes that cannot be read, or have no space, are logged
+ * and lost. */
 void log_discard(struct log *log, int64_t offset);
 /* Removes all records and restarts the log at `offset`. */
 void log_truncate_fully(struct log *log, int64_t offset);
@@ -475,9 +476,9 @@ bool log_move_name_fits(const char *topic, int32_t partition);
 /* A remnant is a partition directory that a move has left behind. It proves that the replica had a
  * log in some other log directory. The values can be combined as a bit mask. */
 enum log_remnant {
-    LOG_REMNANT_FUTURE = 1,    /* an unfinished copy that was found at startup */
-    LOG_REMNANT_SET_ASIDE = 4, /* not from a move; only log_dir_take_set_aside finds it */
-    LOG_REMNANT_SOURCE = 2     /* the old files of a log that has moved to another directory */
+    LOG_REMNANT_FUTURE = 1,   /* an unfinished copy that was found at startup */
+    LOG_REMNANT_OUTDATED = 4, /* not from a move; only log_dir_take_outdated finds it */
+    LOG_REMNANT_SOURCE = 2    /* the old files of a log that has moved to another directory */
 };
 
 /* Returns the kinds of remnant that the directory has for a partition, or 0. */

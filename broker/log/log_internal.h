@@ -12,7 +12,7 @@
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/trim/segment_roll_retention_policy.h"
-#include "broker/log/trim/set_aside.h"
+#include "broker/log/set_aside/discarded.h"
 
 /* The state of this many producers fits in one disk block, and is too cheap to ration. */
 enum { FEW_PRODUCERS = 16 };
@@ -230,7 +230,7 @@ struct log {
     struct log_opening *opening; /* NULL once the result has been reported */
     struct log_epoch_file epoch_file;
     struct log_removal removal;
-    struct log_set_aside set_aside;
+    struct log_discarded discarded;
     struct damage_list *damage; /* NULL until the log needs it (repair/damage_list.h) */
 };
 

@@ -12,7 +12,7 @@
  * (quorum_recover_lost_vote). The file stays unchanged until then, for the next startup to find. */
 #include <jansson.h>
 
-#include "broker/log/dir/held_logs.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"

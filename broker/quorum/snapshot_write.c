@@ -7,7 +7,7 @@
  * Failure modes: the server declines during a metadata transaction and is called again after the
  * next batch. A full disk is logged once and retried after a minute. Other I/O errors are fatal,
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
-#include "broker/log/dir/held_logs.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "broker/quorum/snapshot.h"
 #include "broker/quorum/voter_history.h"
 

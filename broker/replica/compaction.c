@@ -40,7 +40,7 @@ enum { REMOVAL_INTERVAL_MS = 60000 };
 struct outdated_copy {
     struct log_dir *dir;
     /* The path is NULL if there is none. The end offset is 0 if the log must not be put back. */
-    struct set_aside_log old;
+    struct outdated_log old;
     bool is_abandoned;        /* The old log is being put back. */
     const char *renaming_to;  /* The path that the running rename will give the current log. */
     int64_t committed_offset; /* The new copy is incomplete below this offset. */
@@ -148,10 +148,10 @@ void compaction_on_log_opened(struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
     const struct log *log = replica->log;
-    struct set_aside_log old;
+    struct outdated_log old;
     for (int i = 0; i < manager->dir_count && replica->outdated_copy == NULL; i++) {
-        if (log_dir_take_set_aside(manager->dirs[i], &replica->key.topic_id, replica->key.partition,
-                                   &old)) {
+        if (log_dir_take_outdated(manager->dirs[i], &replica->key.topic_id, replica->key.partition,
+                                  &old)) {
             bool is_unfinished =
                 log_end(log) == log_start(log) || log_end(log) < log_removed_offset(log);
             old.end_offset = is_unfinished ? old.end_offset : 0;
@@ -295,8 +295,9 @@ void compaction_set_aside(struct replica *replica,
     }
     struct outdated_copy *copy = replica->outdated_copy;
     bool keeps = !copy->is_incomplete && copy->old.path == NULL;
-    copy->renaming_to = log_dir_set_aside(replica->dir, replica->topic, replica->key.partition,
-                                          keeps ? &copy->old : NULL, done, replica);
+    copy->renaming_to =
+        log_dir_rename_outdated(replica->dir, replica->topic, replica->key.partition,
+                                keeps ? &copy->old : NULL, done, replica);
 }
 
 void compaction_on_set_aside(struct replica *replica)

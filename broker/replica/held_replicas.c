@@ -1,6 +1,6 @@
 #include "broker/replica/held_replicas.h"
 
-#include "broker/log/dir/held_logs.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/broker_heartbeat.h"

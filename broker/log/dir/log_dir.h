@@ -3,7 +3,7 @@
 
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/fsync_batching.h"
-#include "broker/log/dir/held_logs.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "broker/log/files/segment.h"
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"

@@ -4,15 +4,15 @@
  * old files of a moved log have the suffix "-delete", so that Kafka removes them, and their HEX
  * starts with SOURCE_TAG, so that Barnabas keeps them until the controller knows of the move.
  *
- * A log that is being copied again has the suffix "-stray". Its HEX consists of SET_ASIDE_TAG and
+ * A log that is being copied again has the suffix "-stray". Its HEX consists of OUTDATED_TAG and
  * its start and end offsets, which the checkpoints no longer have. */
 #include "broker/log/dir/move_remnants.h"
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
-#define SOURCE_TAG    "6d6f7665642d746f" /* "moved-to" in hexadecimal */
-#define SET_ASIDE_TAG "6b657074"         /* "kept" */
+#define SOURCE_TAG   "6d6f7665642d746f" /* "moved-to" in hexadecimal */
+#define OUTDATED_TAG "6b657074"         /* "kept" */
 
 enum { UNIQUE_DIGITS = 32, OFFSET_DIGITS = 12 };
 
@@ -40,12 +40,12 @@ char *remnant_source_path(const struct log_dir *dir, const char *topic, int32_t 
     return path;
 }
 
-char *remnant_set_aside_path(const struct log_dir *dir, const char *topic, int32_t partition,
-                             const struct set_aside_log *old)
+char *remnant_outdated_path(const struct log_dir *dir, const char *topic, int32_t partition,
+                            const struct outdated_log *old)
 {
     char *path = dir_unique_path(dir, topic, partition, "-stray");
     char hex[2 * UNIQUE_DIGITS];
-    if (snprintf(hex, sizeof hex, SET_ASIDE_TAG "%0*llx%0*llx", OFFSET_DIGITS,
+    if (snprintf(hex, sizeof hex, OUTDATED_TAG "%0*llx%0*llx", OFFSET_DIGITS,
                  (unsigned long long)old->start_offset, OFFSET_DIGITS,
                  (unsigned long long)old->end_offset) == UNIQUE_DIGITS &&
         log_move_name_fits(topic, partition)) {
@@ -61,17 +61,17 @@ static int64_t parse_offset(const char *hex)
     return strtoll(digits, NULL, 16);
 }
 
-bool log_dir_take_set_aside(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
-                            struct set_aside_log *old)
+bool log_dir_take_outdated(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
+                           struct outdated_log *old)
 {
     LIST_FOREACH(node, &dir->remnants) {
         struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
-        if (remnant->kind == LOG_REMNANT_SET_ASIDE && remnant->partition == partition &&
+        if (remnant->kind == LOG_REMNANT_OUTDATED && remnant->partition == partition &&
             uuid_equal(&remnant->topic_id, topic_id)) {
-            const char *hex = strrchr(remnant->name, '.') + sizeof SET_ASIDE_TAG;
-            *old = (struct set_aside_log){.path = path_join(dir->path, remnant->name),
-                                          .start_offset = parse_offset(hex),
-                                          .end_offset = parse_offset(hex + OFFSET_DIGITS)};
+            const char *hex = strrchr(remnant->name, '.') + sizeof OUTDATED_TAG;
+            *old = (struct outdated_log){.path = path_join(dir->path, remnant->name),
+                                         .start_offset = parse_offset(hex),
+                                         .end_offset = parse_offset(hex + OFFSET_DIGITS)};
             list_remove(node);
             mem_free(remnant);
             return true;
@@ -92,8 +92,8 @@ bool remnants_add(struct list *remnants, const char *name, const struct uuid *to
         found.kind = LOG_REMNANT_SOURCE;
     } else if (suffix != NULL && strcmp(suffix, "-stray") == 0 &&
                strspn(dot + 1, "0123456789abcdef") == UNIQUE_DIGITS &&
-               strncmp(dot + 1, SET_ASIDE_TAG, strlen(SET_ASIDE_TAG)) == 0) {
-        found.kind = LOG_REMNANT_SET_ASIDE;
+               strncmp(dot + 1, OUTDATED_TAG, strlen(OUTDATED_TAG)) == 0) {
+        found.kind = LOG_REMNANT_OUTDATED;
     } else {
         return false;
     }
@@ -222,7 +222,7 @@ static void remove_listed(struct log_dir *dir, struct remnant *remnant, bool kee
 static bool belongs_to(const struct remnant *remnant, const struct uuid *topic_id,
                        int32_t partition)
 {
-    return remnant->kind != LOG_REMNANT_SET_ASIDE && remnant->partition == partition &&
+    return remnant->kind != LOG_REMNANT_OUTDATED && remnant->partition == partition &&
            uuid_equal(&remnant->topic_id, topic_id);
 }
 

@@ -7,7 +7,7 @@
 struct env_fs;
 struct list;
 struct log_dir;
-struct set_aside_log;
+struct outdated_log;
 struct uuid;
 
 /* Adds the directory `name` to `remnants` and returns true if it has the name of a remnant. */
@@ -22,5 +22,5 @@ char *remnant_source_path(const struct log_dir *dir, const char *topic, int32_t 
 /* Deletes a future or source directory in the background, or renames it to "-stray". */
 void remnant_remove(struct log_dir *dir, const char *path, bool keep_data);
 /* Returns a "-stray" path that records the log's offsets. The caller frees it. */
-char *remnant_set_aside_path(const struct log_dir *dir, const char *topic, int32_t partition,
-                             const struct set_aside_log *old);
+char *remnant_outdated_path(const struct log_dir *dir, const char *topic, int32_t partition,
+                            const struct outdated_log *old);

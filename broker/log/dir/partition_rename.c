@@ -25,8 +25,8 @@ struct rename_task {
     struct dir_entry *entry;
     char *from;
     char *to;
-    char *reason;              /* NULL for log_dir_set_aside */
-    struct set_aside_log old;  /* The path is NULL except for log_dir_put_back. */
+    char *reason;              /* NULL for log_dir_rename_outdated */
+    struct outdated_log old;   /* The path is NULL except for log_dir_put_back. */
     bool may_return;           /* set by log_dir_rename_unassigned */
     struct commit_point point; /* Only if may_return. */
     log_done_fn *done;
@@ -129,8 +129,8 @@ static void rename_release(struct task *task)
 }
 
 static const char *start_rename(struct log_dir *dir, const char *topic, int32_t partition,
-                                const char *reason, bool may_return,
-                                const struct set_aside_log *old, log_done_fn *done, void *ctx)
+                                const char *reason, bool may_return, const struct outdated_log *old,
+                                log_done_fn *done, void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
@@ -145,7 +145,7 @@ static const char *start_rename(struct log_dir *dir, const char *topic, int32_t 
         task->to = held_logs_stray_path(dir, entry);
         task->point = dir_commits_to_save(dir, entry);
     } else if (old != NULL && old->path == NULL) {
-        task->to = remnant_set_aside_path(dir, topic, partition, old);
+        task->to = remnant_outdated_path(dir, topic, partition, old);
     } else {
         task->to = dir_unique_path(dir, topic, partition, reason != NULL ? "-stray" : "-delete");
     }
@@ -175,14 +175,14 @@ void log_dir_rename_unassigned(struct log_dir *dir, const char *topic, int32_t p
     (void)start_rename(dir, topic, partition, reason, may_return, NULL, done, ctx);
 }
 
-const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                              const struct set_aside_log *kept, log_done_fn *done, void *ctx)
+const char *log_dir_rename_outdated(struct log_dir *dir, const char *topic, int32_t partition,
+                                    const struct outdated_log *kept, log_done_fn *done, void *ctx)
 {
     return start_rename(dir, topic, partition, NULL, false, kept, done, ctx);
 }
 
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
-                      const struct set_aside_log *old, log_done_fn *done, void *ctx)
+                      const struct outdated_log *old, log_done_fn *done, void *ctx)
 {
     (void)start_rename(dir, topic, partition, NULL, false, old, done, ctx);
 }

@@ -116,7 +116,7 @@ static void apply_load(struct log *log, struct load *load)
     log->entry->topic_id = log->topic_id;
     removal_init(log, &load->removal);
     if (facts->files.has_set_aside) {
-        set_aside_on_added(log);
+        discarded_on_added(log);
     }
     if (log_first_unflushed(log) + 1 < log->segment_count) {
         /* If the disk was full during recovery, some rolled segments have no index files yet. The

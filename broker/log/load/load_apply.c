@@ -104,8 +104,8 @@ static enum err keep_bytes(struct load *load, struct env_fs *fs, int64_t base, i
                                   .removed_from = load->plan.end_offset,
                                   .created_ms = load->now_ms,
                                   .largest_timestamp_ms = load->now_ms};
-    enum err e =
-        set_aside_segment(fs, load->task.path, base, position, renames, &file, &load->task.text);
+    enum err e = discarded_keep_segment(fs, load->task.path, base, position, renames, &file,
+                                        &load->task.text);
     load->facts.files.has_set_aside |= e == ERR_NONE;
     load->lacked_space_to_keep |= e == ERR_NO_SPACE;
     return e == ERR_NO_SPACE ? ERR_NONE : e;

@@ -269,8 +269,8 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
 {
     const struct log *log = move->log;
     struct move_files *files = &move->files;
-    if (move->lacks_set_aside || move->set_aside_additions != log->set_aside.additions) {
-        move->set_aside_additions = log->set_aside.additions;
+    if (move->lacks_set_aside || move->set_aside_additions != log->discarded.additions) {
+        move->set_aside_additions = log->discarded.additions;
         files->max_bytes = max_bytes > 0 ? max_bytes : 1;
         submit(move, move_copy_set_aside, on_set_aside_copied);
         return true;
@@ -342,7 +342,7 @@ static void switch_directory(struct log_move *move)
         struct log_activity *activity = log_activate(log);
         activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
-    log->set_aside.may_exist = log->set_aside.additions > 0; /* The copies have not expired yet. */
+    log->discarded.may_exist = log->discarded.additions > 0; /* The copies have not expired yet. */
     log->journal_marker = 0;
     log->epoch_file.is_new = false;
     log->epoch_file.dirty = true;

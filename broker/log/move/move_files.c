@@ -9,7 +9,7 @@
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
-#include "broker/log/trim/set_aside.h"
+#include "broker/log/set_aside/discarded.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
 
@@ -180,7 +180,7 @@ enum err move_copy_set_aside(struct move_files *files, struct env_fs *fs, struct
 {
     enum err e = check_free_space(files, fs, 0, text);
     if (e == ERR_NONE) {
-        e = set_aside_copy(fs, files->source, files->future, &files->max_bytes, text);
+        e = discarded_copy(fs, files->source, files->future, &files->max_bytes, text);
     }
     if (e == ERR_CORRUPT) {
         err_wrap(text, "cannot copy the discarded or skipped records; remove the unreadable file");

@@ -215,7 +215,7 @@ static void repair_finished(struct task *task)
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
     struct log *log = task->log;
     if (t->source == SOURCE_SKIP) {
-        set_aside_on_added(log);
+        discarded_on_added(log);
     }
     struct damage_entry *listed = damage_list_find(log, t->offset);
     if (listed != NULL) {

@@ -227,16 +227,16 @@ void log_advance_start(struct log *log, int64_t offset)
     if (log->failed || offset <= log->start) {
         return;
     }
-    if (log->set_aside.may_exist || log->set_aside.running) {
+    if (log->discarded.may_exist || log->discarded.running) {
         /* A follower is not told why the offset advances. Old records that expire say nothing about
          * the newer ones that were discarded after them. */
         struct log_view view = log_view_of(log);
-        log->set_aside.is_purged =
+        log->discarded.is_purged =
             offset == log->assigned && policy_start_by_time(&view, offset) < offset;
     }
     log->start = offset;
     log_checkpoint_start(log);
-    set_aside_expire(log);
+    discarded_expire(log);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     advance_local_start(log, offset);
@@ -376,7 +376,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
         return;
     }
     log_expire_producers(log);
-    set_aside_expire(log);
+    discarded_expire(log);
     position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
     for (size_t i = 0; i < log->segment_count; i++) {
         if (log->segments[i]->unchanged_since_ms == 0) {

@@ -82,8 +82,8 @@ static enum err keep_records(struct truncate_task *t, struct env_fs *fs, size_t 
     if (t->set_aside == NULL || t->set_aside[index].first_offset < 0) {
         return ERR_NONE;
     }
-    enum err e = set_aside_segment(fs, t->task.path, base_offset, position, renames,
-                                   &t->set_aside[index], &t->task.text);
+    enum err e = discarded_keep_segment(fs, t->task.path, base_offset, position, renames,
+                                        &t->set_aside[index], &t->task.text);
     if (e == ERR_NO_SPACE || e == ERR_CORRUPT) {
         t->set_aside_failure = t->task.text;
         return ERR_NONE;
@@ -416,7 +416,7 @@ static void set_snapshot(struct log *log, struct buf *snapshot)
 static void report_set_aside(struct log *log, const struct truncate_task *t)
 {
     long long from = t->snapshot != NULL ? t->set_aside[0].first_offset : t->offset;
-    set_aside_on_added(log);
+    discarded_on_added(log);
     if (t->set_aside_failure.text[0] != '\0') {
         log_report(log, LOGGER_ERROR,
                    "some discarded records of %s from offset %lld on could not be kept; look "

@@ -5,7 +5,7 @@
  * An unassigned stray is TOPIC-PARTITION.leftFIELDS-stray.
  *
  * All jobs use the directory's bulk queue, and so run in order. */
-#include "broker/log/dir/held_logs.h"
+#include "broker/log/set_aside/held_logs.h"
 
 #include "broker/log/log_internal.h"
 

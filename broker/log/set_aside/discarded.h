@@ -10,7 +10,7 @@
 
 struct log;
 
-struct log_set_aside {
+struct log_discarded {
     uint32_t additions; /* incremented whenever the log has gained files */
     bool may_exist;
     bool is_purged; /* All records were deleted before they expired, since the last addition. */
@@ -18,19 +18,19 @@ struct log_set_aside {
 };
 
 /* Records that the log has gained files. Event-loop thread only. */
-void set_aside_on_added(struct log *log);
+void discarded_on_added(struct log *log);
 /* Starts a job that removes the expired files, if the log has any files. Event-loop thread only. */
-void set_aside_expire(struct log *log);
+void discarded_expire(struct log *log);
 
 /* The remaining functions block, and are for worker threads. */
 
 /* Durably sets aside the bytes of a segment from `position` on. With `renames`, which needs
  * position 0, the segment's file itself is taken. A missing segment is not an error. */
-enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                           int64_t position, bool renames, const struct set_aside_file *file,
-                           struct err_text *text);
+enum err discarded_keep_segment(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                                int64_t position, bool renames, const struct set_aside_file *file,
+                                struct err_text *text);
 /* Copies and syncs up to *bytes of the files that `to_dir` lacks, and sets *bytes to the number
  * copied, so 0 means that nothing was left. The caller syncs `to_dir`. Returns ERR_CORRUPT if
  * `from_dir` cannot be read. */
-enum err set_aside_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
+enum err discarded_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
                         struct err_text *text);

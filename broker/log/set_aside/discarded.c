@@ -4,7 +4,7 @@
  * so an operator may remove the files at any time.
  *
  * Failure modes: a file that cannot be removed is logged, and the next check tries again. */
-#include "broker/log/trim/set_aside.h"
+#include "broker/log/set_aside/discarded.h"
 
 #include "broker/log/log_internal.h"
 
@@ -54,9 +54,9 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
     return e;
 }
 
-enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                           int64_t position, bool renames, const struct set_aside_file *file,
-                           struct err_text *text)
+enum err discarded_keep_segment(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                                int64_t position, bool renames, const struct set_aside_file *file,
+                                struct err_text *text)
 {
     char suffix[80];
     snprintf(suffix, sizeof suffix, "-%" PRId64 "-%" PRId64 "-%" PRId64 DISCARDED_SUFFIX,
@@ -71,7 +71,7 @@ enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base
     return e == ERR_NONE || e == ERR_NOT_FOUND ? env_fs_sync_dir(fs, log_path, text) : e;
 }
 
-enum err set_aside_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
+enum err discarded_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
                         struct err_text *text)
 {
     LOCAL_BYTES(names);
@@ -146,8 +146,8 @@ static void expire_finished(struct task *task)
 {
     struct expire_task *t = CONTAINER_OF(task, struct expire_task, task);
     struct log *log = task->log;
-    log->set_aside.running = false;
-    log->set_aside.may_exist |= t->kept > 0 || task->error != ERR_NONE;
+    log->discarded.running = false;
+    log->discarded.may_exist |= t->kept > 0 || task->error != ERR_NONE;
     if (t->removed > 0) {
         log_report(log, LOGGER_INFO, "removed %d expired %s of discarded or skipped records of %s",
                    t->removed, t->removed == 1 ? "file" : "files", log->name);
@@ -159,15 +159,15 @@ static void expire_finished(struct task *task)
                    "cannot remove the expired files of %s, and will retry later: %s", log->name,
                    task->text.text);
     } else if (log->start > t->limits.removed_from) {
-        set_aside_expire(log);
+        discarded_expire(log);
     }
 }
 
-void set_aside_expire(struct log *log)
+void discarded_expire(struct log *log)
 {
     static const struct task_ops task_ops = {expire_run, expire_finished, NULL};
     const struct log_config *config = log->config;
-    if (!log->set_aside.may_exist || log->set_aside.running ||
+    if (!log->discarded.may_exist || log->discarded.running ||
         !arbiter_admits(log, ACCESS_STATE, NULL)) {
         return;
     }
@@ -179,15 +179,15 @@ void set_aside_expire(struct log *log)
                                         .created_ms = expiry_ms - config->set_aside_retention_ms,
                                         .largest_timestamp_ms =
                                             has_time_limit ? expiry_ms - config->retention_ms : -1};
-    t->is_purged = log->set_aside.is_purged;
-    log->set_aside.running = true;
-    log->set_aside.may_exist = false;
+    t->is_purged = log->discarded.is_purged;
+    log->discarded.running = true;
+    log->discarded.may_exist = false;
     arbiter_submit(&t->task, ACCESS_STATE, NULL, log_queue(log, LOG_QUEUE_BULK));
 }
 
-void set_aside_on_added(struct log *log)
+void discarded_on_added(struct log *log)
 {
-    log->set_aside.additions++;
-    log->set_aside.may_exist = true;
-    log->set_aside.is_purged = false;
+    log->discarded.additions++;
+    log->discarded.may_exist = true;
+    log->discarded.is_purged = false;
 }
