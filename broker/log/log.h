@@ -111,8 +111,8 @@ void log_dir_each_unopened(const struct log_dir *dir,
                            void *ctx);
 /* Returns the number of partitions, including those whose directory is not created yet. */
 int log_dir_partition_count(const struct log_dir *dir);
-/* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which the
- * broker never reads or removes, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
+/* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which is
+ * listed in set_aside/set_aside.h, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
  * everything unchanged; any other error takes the log directory offline. */
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
                           const char *reason, log_done_fn *done, void *ctx);

@@ -12,7 +12,7 @@
  * (quorum_recover_lost_vote). The file stays unchanged until then, for the next startup to find. */
 #include <jansson.h>
 
-#include "broker/log/set_aside/held_logs.h"
+#include "broker/log/set_aside/set_aside.h"
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
@@ -293,7 +293,7 @@ static void on_job_done(struct env_job *job)
                       "quorum-state is written; retrying every second: %s",
                       file->text.text);
         }
-        held_logs_on_failed_write(quorum->dir);
+        set_aside_on_failed_write(quorum->dir);
         file->disk_full = true;
         file->dirty = false;
         env_timer_after(quorum->env, &file->retry, 1000);

@@ -7,7 +7,7 @@
  * Failure modes: the server declines during a metadata transaction and is called again after the
  * next batch. A full disk is logged once and retried after a minute. Other I/O errors are fatal,
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
-#include "broker/log/set_aside/held_logs.h"
+#include "broker/log/set_aside/set_aside.h"
 #include "broker/quorum/snapshot.h"
 #include "broker/quorum/voter_history.h"
 
@@ -84,7 +84,7 @@ static void write_finished(struct quorum_task *task)
                       "the disk is full: no metadata snapshot is written until space is freed: %s",
                       task->text.text);
         }
-        held_logs_on_failed_write(quorum->dir);
+        set_aside_on_failed_write(quorum->dir);
         quorum->generator.disk_full = true;
         quorum->generator.new_bytes += job->new_bytes;
         quorum->generator.requested_offset = -1;

@@ -6,23 +6,6 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/held_topic.h"
 
-/* How long a held log is kept if the metadata's history cannot be compared with its mark. */
-enum { UNEXPLAINED_HOLD_MS = 7 * 24 * 3600 * 1000 };
-
-static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,
-                           int32_t partition)
-{
-    const struct replica *replica = replicas_find(manager, topic_id, partition);
-    return replica != NULL && replica->dir == dir && replica->state != REPLICA_ONLINE;
-}
-
-void held_replicas_attach(struct replica_manager *manager, struct log_dir **dirs, int count)
-{
-    for (int i = 0; i < count; i++) {
-        held_logs_attach(dirs[i], dirs, manager != NULL ? count : 0, has_replica_in, manager);
-    }
-}
-
 static int64_t epoch_checksum(const struct replica_manager *manager, int32_t epoch)
 {
     const struct replicas_config *config = &manager->config;
@@ -66,43 +49,19 @@ void held_replicas_catch_up(struct replica_manager *manager)
     }
 }
 
-/* Empty or old metadata also lacks the hold, so its absence alone does not end it. */
-static enum held_verdict judge_absent_hold(const struct replica_manager *manager,
-                                           const struct held_facts *held)
+enum mark_history held_replicas_compare_mark(const struct replica_manager *manager,
+                                             struct held_mark mark)
 {
     const struct replicas_config *config = &manager->config;
-    struct held_mark mark = held->mark;
     int32_t epoch = (int32_t)mark.epoch;
     if (image_offset(manager->image) < mark.offset ||
         (config->is_contradicted != NULL &&
          config->is_contradicted(config->ctx, mark.offset, epoch, mark.epoch_checksum))) {
-        return HELD_UNEXPLAINED;
+        return MARK_CONTRADICTED;
     }
-    bool has_passed_hold =
+    bool has_passed =
         mark.epoch_checksum >= 0 && epoch_checksum(manager, epoch) == mark.epoch_checksum;
-    bool has_expired = env_expiry_ms(manager->env) - UNEXPLAINED_HOLD_MS >= held->since_ms;
-    return has_passed_hold || held->was_confirmed || has_expired ? HELD_ENDED : HELD_UNEXPLAINED;
-}
-
-static enum held_verdict judge(void *ctx, const struct held_facts *held)
-{
-    struct replica_manager *manager = ctx;
-    if (held->is_stray) {
-        /* The replica has another log, so the stray must never stand in for it. */
-        const struct replica *replica = replicas_find(manager, held->topic_id, held->partition);
-        return replica != NULL && replica->dir != NULL ? HELD_ENDED : HELD_CURRENT;
-    }
-    return held_topic_exists(manager->image, held->topic_id) ? HELD_CURRENT
-                                                             : judge_absent_hold(manager, held);
-}
-
-void held_replicas_prune(struct replica_manager *manager)
-{
-    /* An update may have yet to create the replicas of an undeleted topic. */
-    bool is_current = manager->image != NULL && manager->update.image == NULL;
-    for (int i = 0; is_current && i < manager->dir_count; i++) {
-        held_logs_prune(manager->dirs[i], judge);
-    }
+    return has_passed ? MARK_PASSED : MARK_INCOMPARABLE;
 }
 
 bool held_replicas_has_stray(const struct replica *replica)

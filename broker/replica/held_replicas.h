@@ -1,7 +1,7 @@
 /* The replicas of deleted topics whose data is held (metadata/held_topics.h). */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "broker/replica/set_aside_judge.h"
 
 struct broker_heartbeat_request;
 struct log_dir;
@@ -13,9 +13,6 @@ struct uuid;
  */
 void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
                                struct broker_heartbeat_request *request);
-/* Lets a lack of space in any of `dirs`, which include the metadata log's, erase held logs. Call
- * this again with a NULL `manager` before freeing it. */
-void held_replicas_attach(struct replica_manager *manager, struct log_dir **dirs, int count);
 /* Returns the first offset of a leader's epoch. The records from before an undelete are below it.
  */
 int64_t held_replicas_epoch_start(const struct replica *replica);
@@ -26,8 +23,9 @@ int64_t held_replicas_epoch_start(const struct replica *replica);
 void held_replicas_catch_up(struct replica_manager *manager);
 /* Frees the replica's closed log, and holds its files. */
 void held_replicas_add_closed(struct replica *replica);
-/* Erases the held logs whose holds have ended, unless a replica needs them. */
-void held_replicas_prune(struct replica_manager *manager);
+/* Empty or old metadata also lacks a hold, so only its history shows whether the hold has ended. */
+enum mark_history held_replicas_compare_mark(const struct replica_manager *manager,
+                                             struct held_mark mark);
 /* Returns true if a directory has an unassigned stray of the replica's partition. */
 bool held_replicas_has_stray(const struct replica *replica);
 /* Returns the online directory that holds the partition, or is about to, or else NULL. */

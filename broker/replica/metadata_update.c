@@ -67,7 +67,7 @@ void replicas_begin_update(struct replica_manager *manager, const struct image *
     if (manager->update.previous == NULL) {
         held_replicas_catch_up(manager);
     }
-    manager->has_released_topics = delta->released_topics;
+    manager->is_review_due = delta->released_topics || manager->update.previous == NULL;
     /* Deletions come first, because a recreated topic reuses the directory names. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         const struct image_delta_topic *topic = delta->topics[i];
@@ -132,8 +132,8 @@ bool replicas_continue_update(struct replica_manager *manager, int64_t *items_le
         return false;
     }
     metadata_update_free(update);
-    if (manager->has_released_topics) {
-        held_replicas_prune(manager);
+    if (manager->is_review_due) {
+        set_aside_review_run(manager);
     }
     return true;
 }

@@ -73,6 +73,8 @@ struct replicas_config {
     void (*throttle_rates)(void *ctx, struct throttle_rates *rates);
     /* Returns true if the directory is in cordoned.log.dirs (KIP-1066). May be NULL. */
     bool (*is_cordoned)(void *ctx, const struct log_dir *dir);
+    /* Returns the cluster's deleted.topic.retention.ms, or INT64_MAX if it is not set. */
+    int64_t (*hold_limit_ms)(void *ctx);
     /* See quorum_epoch_checksum() and quorum_contradicts(). Both may be NULL. */
     int64_t (*epoch_checksum)(void *ctx, int32_t epoch);
     bool (*is_contradicted)(void *ctx, int64_t offset, int32_t epoch, int64_t epoch_checksum);

@@ -13,6 +13,7 @@
 #include "broker/replica/peer_contact.h"
 #include "broker/replica/repair.h"
 #include "broker/replica/replica.h"
+#include "broker/replica/set_aside_review.h"
 #include "broker/replica/scan.h"
 #include "broker/replica/statistics.h"
 #include "common/base/hash.h"
@@ -202,7 +203,7 @@ struct replica_manager {
     /* The latest metadata image; NULL if replication is disabled (config.rpc is NULL). */
     struct image *image;
     struct metadata_update update;
-    bool has_released_topics;            /* The update has purged or undeleted a held topic. */
+    bool is_review_due; /* The update is the first, or has purged or undeleted a held topic. */
     char next_held_key[UUID_TEXT_BYTES]; /* Where held_replicas_report_lost() continues. */
     struct intern_table shared;          /* The topic names, configs, replica lists and ISRs. */
     struct change_table changes;
@@ -216,6 +217,7 @@ struct replica_manager {
     struct peer_contacts contacts;
     struct dir_moves moves;
     struct repairs repairs;
+    struct set_aside_review set_aside;
     struct list remote_lookups; /* See read.c. */
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;

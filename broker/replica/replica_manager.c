@@ -191,7 +191,9 @@ static void on_maintenance(struct env_timer *timer)
         begin_check(&manager->retention_checked_ms, manager->config.retention_check_ms, now_ms);
     manager->is_producer_check_due =
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
-    held_replicas_prune(manager);
+    for (int i = 0; i < manager->dir_count; i++) {
+        set_aside_refresh(manager->dirs[i]);
+    }
     replica_scan_start(&manager->scan, manager, maintain_replica, schedule_maintenance);
 }
 
@@ -550,6 +552,7 @@ static void stop_background_work(struct replica_manager *manager)
     env_timer_cancel(manager->env, &manager->isolation.timer);
     isr_sender_stop(manager);
     leader_recoveries_stop(manager);
+    set_aside_review_stop(manager);
     handoff_stop(manager);
     full_followers_stop(manager);
     peer_contacts_stop(manager);

@@ -6,7 +6,7 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
-#include "broker/replica/held_replicas.h"
+#include "broker/replica/set_aside_review.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/node_tokens.h"
 #include "broker/rpc/quorum_client.h"
@@ -120,7 +120,7 @@ void broker_free(struct broker *broker)
     persister_free(broker->persister);
     share_coordinator_free(broker->share_coordinator);
     if (broker->replicas != NULL) {
-        held_replicas_attach(NULL, broker->dirs, broker->all_dir_count);
+        set_aside_review_attach(NULL, broker->dirs, broker->all_dir_count);
         replicas_free(broker->replicas);
     }
     shares_free(broker->api.shares);

@@ -112,6 +112,13 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
         settings_int(broker->settings->values, "producer.id.expiration.ms");
 }
 
+int64_t module_config_hold_limit_ms(void *ctx)
+{
+    static const char key[] = "deleted.topic.retention.ms";
+    const struct settings *values = ((struct broker *)ctx)->settings->values;
+    return settings_has_value(values, key) ? settings_long(values, key) : INT64_MAX;
+}
+
 void module_config_throttle_rates(void *ctx, struct throttle_rates *rates)
 {
     const struct broker *broker = ctx;

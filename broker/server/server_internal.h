@@ -385,6 +385,7 @@ void dynamic_config_check_overrides(const struct broker *broker,
 
 /* The following functions build each module's configuration from the broker and topic settings. */
 void module_config_topic(void *ctx, const char *topic, struct replica_settings *out);
+int64_t module_config_hold_limit_ms(void *ctx);
 void module_config_throttle_rates(void *ctx, struct throttle_rates *rates);
 bool module_config_dir_is_cordoned(void *ctx, const struct log_dir *dir);
 void module_config_apply_memory(const struct broker *broker);

@@ -7,7 +7,7 @@
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
 #include "broker/log/read/batch_cache.h"
-#include "broker/replica/held_replicas.h"
+#include "broker/replica/set_aside_review.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
@@ -619,6 +619,7 @@ static void open_quorum(struct broker *broker)
                                        .topic_settings = module_config_topic,
                                        .throttle_rates = module_config_throttle_rates,
                                        .is_cordoned = module_config_dir_is_cordoned,
+                                       .hold_limit_ms = module_config_hold_limit_ms,
                                        .epoch_checksum = epoch_checksum,
                                        .is_contradicted = is_contradicted,
                                        .became_leader = on_became_leader,
@@ -644,7 +645,7 @@ static void open_quorum(struct broker *broker)
     struct controller_writer writer = metadata_publisher_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
-    held_replicas_attach(broker->replicas, broker->dirs, broker->all_dir_count);
+    set_aside_review_attach(broker->replicas, broker->dirs, broker->all_dir_count);
     struct shares_config shares = {broker->settings,  broker->image,   broker->replicas,
                                    broker->persister, broker->batcher, broker->topic_creator};
     broker->api.shares = shares_new(broker->env, &shares);

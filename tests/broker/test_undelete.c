@@ -616,7 +616,7 @@ static void test_a_failed_metadata_write_reclaims_only_its_own_volume(void **sta
     brokers_produce(t, "t", 1);
     delete_topic();
     for (int volume = 1; volume >= 0; volume--) {
-        server_metadata_dir(brokers_get(t, 1)->broker)->held.volume_id = (uint64_t)volume;
+        server_metadata_dir(brokers_get(t, 1)->broker)->set_aside.volume_id = (uint64_t)volume;
         sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, "/data/m/__cluster_metadata-0/0", 1,
                       ERR_NO_SPACE, false);
         brokers_create_topic(t, volume == 1 ? "u" : "v");

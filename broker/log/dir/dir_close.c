@@ -156,7 +156,7 @@ void log_dir_free(struct log_dir *dir)
     dir_drop_deletions(dir);
     remnants_free(&dir->remnants);
     missing_logs_free(dir);
-    held_logs_free(dir);
+    set_aside_free(dir);
     env_tasks_free(&dir->tasks);
     scrubber_free(dir);
     sync_group_fini(&dir->partition_creator);

@@ -132,6 +132,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     struct uuid unknown_id = uuid_zero();
     if (journal_is_set_aside(name)) {
         snprintf(t->replay.set_aside_name, sizeof t->replay.set_aside_name, "%s", name);
+        *MEM_PUSH(t->deletions, t->deletion_count, t->deletion_capacity) =
+            path_join(t->task.path, name);
     }
     if (!is_dir || length >= LOG_NAME_MAX || remnants_add(&t->remnants, name, &unknown_id)) {
         return;
@@ -599,6 +601,15 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
     }
 }
 
+static void list_or_remove(struct log_dir *dir, const char *path)
+{
+    if (journal_is_set_aside(strrchr(path, '/') + 1)) {
+        survey_request(dir, set_aside_add(dir, path, SET_ASIDE_JOURNAL, "", -1));
+    } else if (held_logs_list(dir, path) == NULL) {
+        dir_remove_later(dir, path, 0, 0);
+    }
+}
+
 static void open_finished(struct task *task)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
@@ -626,13 +637,16 @@ static void open_finished(struct task *task)
             t->found.intact_broker_epoch = -1;
         }
         dir->meta = t->found.meta;
-        dir->held.volume_id = t->volume_id;
+        dir->set_aside.volume_id = t->volume_id;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
         list_splice(&dir->remnants, &t->remnants);
         for (size_t i = 0; i < t->deletion_count; i++) {
-            if (!held_logs_adopt(dir, t->deletions[i]) && has_suffix(t->deletions[i], "-delete")) {
-                dir_remove_later(dir, t->deletions[i], 0, 0);
-            }
+            list_or_remove(dir, t->deletions[i]);
+        }
+        if (t->replay.set_aside_name[0] != '\0' &&
+            set_aside_find(dir, t->replay.set_aside_name) == NULL) {
+            AUTO_FREE char *path = path_join(dir->path, t->replay.set_aside_name);
+            list_or_remove(dir, path);
         }
         add_entries(dir, t);
         dir->ready = true;
@@ -680,6 +694,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     list_init(&dir->files.waiting_logs);
     dir->files.limit = OPEN_FILES_DEFAULT;
     list_init(&dir->deletions);
+    set_aside_init(dir);
     list_init(&dir->appends.spare_batches);
     list_init(&dir->remnants);
     env_post_init(&dir->close.post, dir_close_step);

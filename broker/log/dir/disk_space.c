@@ -3,7 +3,7 @@
  * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
  * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
  * checkpoint and delay. When space is available, all pending writes are retried.
- * Held logs (held_logs.h) are erased first, and until then appends only wait.
+ * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
 #include "broker/log/log_internal.h"
@@ -157,7 +157,7 @@ static void poll_finished(struct task *task)
     dir_record_space(dir, t->free_bytes, t->total_bytes);
     if (t->free_bytes < log_reserved_bytes(t->total_bytes) + waiting_bytes(dir)) {
         report_full(dir, "there is not enough free space for the queued writes");
-        held_logs_reclaim(dir, waiting_bytes(dir));
+        set_aside_reclaim(dir, waiting_bytes(dir));
         retry_urgent_work(dir);
         schedule_poll(dir);
         return;
@@ -171,7 +171,7 @@ static void refuse_writes(struct log_dir *dir, const char *reason);
 /* If the freed space does not suffice, the next write fails again. */
 static void poll_reclaim(struct log_dir *dir)
 {
-    dir->space.is_reclaiming = !dir->space.was_freed && held_logs_are_reclaiming(dir);
+    dir->space.is_reclaiming = !dir->space.was_freed && set_aside_is_reclaiming(dir);
     if (dir->space.is_reclaiming) {
         schedule_poll(dir);
     } else if (dir->space.was_freed) {
@@ -246,10 +246,10 @@ void disk_space_mark_full(struct log_dir *dir, const struct err_text *text)
     dir->space.full = true;
     dir->space.poll_timer.fire = poll_due;
     if (!dir->space.was_freed) {
-        held_logs_on_failed_write(dir);
+        set_aside_on_failed_write(dir);
     }
-    held_logs_reclaim(dir, waiting_bytes(dir));
-    dir->space.is_reclaiming = dir->space.was_freed || held_logs_are_reclaiming(dir);
+    set_aside_reclaim(dir, waiting_bytes(dir));
+    dir->space.is_reclaiming = dir->space.was_freed || set_aside_is_reclaiming(dir);
     if (dir->space.is_reclaiming) {
         schedule_poll(dir);
     } else {

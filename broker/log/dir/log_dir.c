@@ -221,7 +221,7 @@ void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_byt
     dir->space.deleted_bytes -= dir->space.removed_bytes;
     dir->space.removed_bytes = 0;
     dir->space.sampled_ms = env_now_ms(dir->env);
-    if (free_bytes < held_logs_margin_bytes(total_bytes)) {
-        held_logs_reclaim(dir, 0);
+    if (free_bytes < set_aside_margin_bytes(total_bytes)) {
+        set_aside_reclaim(dir, 0);
     }
 }

@@ -4,6 +4,7 @@
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/set_aside/held_logs.h"
+#include "broker/log/set_aside/set_aside_internal.h"
 #include "broker/log/files/segment.h"
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
@@ -115,8 +116,8 @@ struct disk_space {
     int64_t removed_bytes; /* the part of them that the next measurement will show */
     int64_t sampled_ms;
     bool full;
-    bool is_reclaiming; /* The disk is full, but appends wait while held logs are erased. */
-    bool was_freed;     /* A held log was erased since such a wait last ended. */
+    bool is_reclaiming; /* The disk is full, but appends wait while items are reclaimed. */
+    bool was_freed;     /* An item was erased since such a wait last ended. */
     /* True from logging "disk full" until logging that space is available again. */
     bool full_logged;
     int64_t full_logged_ms;
@@ -157,20 +158,6 @@ struct dir_cleaner {
 struct dir_expiry {
     struct list logs; /* the logs whose producers are being checked for expiry */
     struct env_timer timer;
-};
-
-struct dir_held_logs {
-    struct held_log *logs; /* hash table by topic id and partition, oldest first */
-    struct log_dir **dirs; /* See held_logs_attach() for these four. */
-    int dir_count;
-    held_log_filter *is_needed;
-    void *ctx;
-    int erasing_count;
-    int unexplained_count; /* as of the last held_logs_prune() */
-    bool is_measuring;
-    bool must_erase;    /* A write on the volume has failed, whatever the measurement shows. */
-    uint64_t volume_id; /* See env_fs_volume_id(). */
-    int64_t wanted_bytes;
 };
 
 enum dir_close_state {
@@ -262,7 +249,7 @@ struct log_dir {
     struct file_cache files;
     struct batch_cache *batch_cache; /* shared with the other directories; may be NULL */
     struct disk_space space;
-    struct dir_held_logs held;
+    struct dir_set_aside set_aside;
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;
     struct dir_expiry expiry;

@@ -176,10 +176,11 @@ static void removal_finished(struct task *task)
     task->dir->remnant_removals--;
     struct removal_task *t = CONTAINER_OF(task, struct removal_task, task);
     if (task->error == ERR_NONE && t->keep_data) {
+        (void)held_logs_list(task->dir, t->to);
         env_warn(task->dir->env,
                  "%s is left from a move or a new copy of a replica, and that replica's log or "
-                 "this directory's topic id is missing. It may hold some of the records; delete it "
-                 "when you no longer need them",
+                 "this directory's topic id is missing. It may hold some of the records; see "
+                 "`barnabas set-aside list`",
                  t->to);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         err_wrap(&task->text, "cannot remove %s", t->from);

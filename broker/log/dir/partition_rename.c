@@ -55,6 +55,9 @@ static void rename_run(struct task *task, struct env_fs *fs)
         (void)dir_remove_tree(fs, t->to, false, NULL);
     }
     enum err e = commit_point_save(&t->point, fs, t->from, &task->text);
+    if (e == ERR_NONE && t->may_return) {
+        e = held_logs_save_topic(fs, t->from, &task->text);
+    }
     task->error = e == ERR_NONE ? rename_durably(task, fs, t->from, t->to) : e;
     if (task->error == ERR_NONE && t->old.path != NULL) {
         task->error = rename_durably(task, fs, t->old.path, t->from);
@@ -97,13 +100,11 @@ static void rename_finished(struct task *task)
         env_info(dir->env, "%s: its directory was renamed to %s", t->entry->name, t->to);
         dir_entry_discard(dir, t->entry);
     } else if (task->error == ERR_NONE) {
-        bool may_return = t->may_return && held_logs_adopt(dir, t->to);
+        (void)held_logs_list(dir, t->to);
         env_warn(dir->env,
-                 "%s: %s. Its directory was renamed to %s; the broker %s it, so delete it when you "
-                 "no longer need the data",
-                 t->entry->name, t->reason, t->to,
-                 may_return ? "takes it back if the metadata assigns it again, and never removes"
-                            : "will not read or remove");
+                 "%s: %s. Its directory was renamed to %s; `barnabas set-aside list` shows how "
+                 "long it is kept",
+                 t->entry->name, t->reason, t->to);
         dir_entry_discard(dir, t->entry);
     } else {
         err_wrap(&task->text, "cannot rename stray replica %s", t->from);

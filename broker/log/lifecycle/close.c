@@ -298,6 +298,7 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
     log->state = LOG_DELETING;
+    discarded_forget(log, "its replica was deleted");
     arbiter_claim(log, &log_activate(log)->closing.claim, ACCESS_CLOSE, NULL);
     log_activate(log)->closing.deleted = done;
     log_activate(log)->closing.ctx = ctx;

@@ -193,7 +193,7 @@ static void load_finished(struct task *task)
         if (!is_partition_error(task->error)) {
             dir_fail(log->dir, task->error, &load->opened.text);
         } else if (task->error == ERR_NO_SPACE) {
-            held_logs_on_failed_write(log->dir);
+            set_aside_on_failed_write(log->dir);
         }
         report_opened(log, &load->opened);
         return;
@@ -404,6 +404,7 @@ void log_open_step(struct log *log)
 void log_destroy(struct log *log)
 {
     cleaner_discard(log);
+    discarded_forget(log, NULL);
     env_post_cancel(log->env, &log_activate(log)->events.post);
     env_post_cancel(log->env, &log_activate(log)->closing.post);
     env_post_cancel(log->env, &log_activate(log)->writer.post);

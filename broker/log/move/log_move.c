@@ -332,6 +332,7 @@ static void switch_directory(struct log_move *move)
     move->entry->first_dirty_offset = log->entry->first_dirty_offset;
     move->entry->moving_in = false;
     move->entry->log = log;
+    discarded_forget(log, NULL);
     dir_entry_drop(source, log->entry);
     dir_purge_checkpoints(source);
     log_change_dir(log, move->destination, move->entry);
@@ -342,7 +343,7 @@ static void switch_directory(struct log_move *move)
         struct log_activity *activity = log_activate(log);
         activity->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
-    log->discarded.may_exist = log->discarded.additions > 0; /* The copies have not expired yet. */
+    discarded_list(log);
     log->journal_marker = 0;
     log->epoch_file.is_new = false;
     log->epoch_file.dirty = true;

@@ -1,9 +1,8 @@
-/* Creates, copies and expires the files that are set aside.
+/* Creates, copies, lists and expires the files that a log sets aside in its own directory.
  *
- * Happy path: a log has none, and does nothing. Otherwise each retention check lists the directory,
- * so an operator may remove the files at any time.
+ * Happy path: a log has none, and does nothing.
  *
- * Failure modes: a file that cannot be removed is logged, and the next check tries again. */
+ * Failure modes: if the directory cannot be listed, the next retention check tries again. */
 #include "broker/log/set_aside/discarded.h"
 
 #include "broker/log/log_internal.h"
@@ -89,105 +88,132 @@ enum err discarded_copy(struct env_fs *fs, const char *from_dir, const char *to_
     return e;
 }
 
-struct expire_task {
-    struct task task;
-    /* A file has expired if one of its values is below the one here. */
-    struct set_aside_file limits;
-    bool is_purged;
-    int64_t now_ms;
-    int removed;
-    int kept;
-};
-
-static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char *name)
+static int64_t time_after(int64_t time_ms, int64_t period_ms)
 {
+    return period_ms < INT64_MAX - time_ms ? time_ms + period_ms : INT64_MAX;
+}
+
+void discarded_expire_file(struct set_aside_item *item)
+{
+    const struct log *log = item->log;
+    const struct log_config *config = log->config;
     struct set_aside_file file;
-    AUTO_FREE char *path = path_join(t->task.path, name);
-    enum err e = ERR_NONE;
-    (void)set_aside_name_parse(name, &file);
-    if (file.created_ms < 0) {
-        struct env_file *opened = NULL;
-        e = env_fs_open(fs, path, ENV_OPEN_READ, &opened, &t->task.text);
-        if (e == ERR_NONE) {
-            e = env_fs_modified(fs, opened, &file.created_ms, &t->task.text);
-        }
-        env_file_unref(opened);
-        file.largest_timestamp_ms = file.created_ms;
-    } else if (t->is_purged && file.created_ms < t->now_ms) {
+    if (!item->is_measured || item->since_ms < 0 || log->state != LOG_OPEN || log->failed) {
+        return;
+    }
+    (void)set_aside_name_parse(strrchr(item->name, '/') + 1, &file);
+    if (item->kind == SET_ASIDE_SKIPPED) {
+        file.largest_timestamp_ms = item->since_ms;
+    } else if (log->discarded.is_purged && file.created_ms < env_retention_start_ms(log->env)) {
         /* Deleting all records advances the start offset only to where the discarded ones began. */
         file.removed_from--;
     }
-    if (e == ERR_NONE &&
-        (file.removed_from < t->limits.removed_from || file.created_ms < t->limits.created_ms ||
-         file.largest_timestamp_ms < t->limits.largest_timestamp_ms)) {
-        e = file_remove(fs, path, &t->task.text);
-        t->removed += e == ERR_NONE;
-    } else {
-        t->kept++;
+    int64_t expires_ms = time_after(item->since_ms, config->set_aside_retention_ms);
+    if (config->cleanup_delete && config->retention_ms >= 0) {
+        expires_ms = MIN(expires_ms, time_after(file.largest_timestamp_ms, config->retention_ms));
     }
-    return e;
+    item->expires_ms = expires_ms != INT64_MAX ? expires_ms : -1;
+    /* A file that a move is copying is erased after the move. */
+    if (file.removed_from < log->start) {
+        (void)set_aside_erase(log->dir, item, "the log start offset has passed it");
+    } else if (expires_ms < env_expiry_ms(log->env)) {
+        (void)set_aside_erase(log->dir, item, "it has expired");
+    }
 }
 
-static void expire_run(struct task *task, struct env_fs *fs)
+static void list_file(struct log *log, const char *name)
 {
-    struct expire_task *t = CONTAINER_OF(task, struct expire_task, task);
-    LOCAL_BYTES(names);
-    enum err e = env_fs_list(fs, task->path, add_name, &names, &task->text);
-    for (size_t at = 0; e == ERR_NONE && at < names.size;) {
-        const char *name = (const char *)names.data + at;
-        e = expire_file(t, fs, name);
-        at += strlen(name) + 1;
+    struct set_aside_file file;
+    AUTO_FREE char *item_name = path_join(log->name, name);
+    AUTO_FREE char *path = path_join(log->path, name);
+    struct set_aside_item *item = set_aside_find(log->dir, item_name);
+    if (item == NULL) {
+        (void)set_aside_name_parse(name, &file);
+        item = set_aside_add(log->dir, path,
+                             file.created_ms < 0 ? SET_ASIDE_SKIPPED : SET_ASIDE_DISCARDED,
+                             log->entry->topic, log->entry->partition);
+        item->topic_id = log->topic_id;
+        item->since_ms = file.created_ms;
+        item->log = log;
+        item->next_in_log = log->discarded.items;
+        log->discarded.items = item;
     }
-    task->error =
-        e == ERR_NONE && t->removed > 0 ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    survey_request(log->dir, item);
 }
 
-static void expire_finished(struct task *task)
+/* The job belongs to the log directory, so that it need not wait for the log's other jobs. */
+struct listing_task {
+    struct task task;
+    char *log_path;
+    struct bytes names;
+};
+
+static void listing_run(struct task *task, struct env_fs *fs)
 {
-    struct expire_task *t = CONTAINER_OF(task, struct expire_task, task);
-    struct log *log = task->log;
-    log->discarded.running = false;
-    log->discarded.may_exist |= t->kept > 0 || task->error != ERR_NONE;
-    if (t->removed > 0) {
-        log_report(log, LOGGER_INFO, "removed %d expired %s of discarded or skipped records of %s",
-                   t->removed, t->removed == 1 ? "file" : "files", log->name);
-    }
+    struct listing_task *t = CONTAINER_OF(task, struct listing_task, task);
+    task->error = env_fs_list(fs, t->log_path, add_name, &t->names, &task->text);
+}
+
+static void listing_finished(struct task *task)
+{
+    struct listing_task *t = CONTAINER_OF(task, struct listing_task, task);
+    const char *log_name = strrchr(t->log_path, '/') + 1;
+    const struct dir_entry *entry = HASH_GET(task->dir->entries, log_name, strlen(log_name));
+    struct log *log = entry != NULL ? entry->log : NULL;
+    task->dir->set_aside.unmeasured_count--;
     if (task->error == ERR_IO) {
-        log_fail(log, task->error, &task->text);
-    } else if (task->error != ERR_NONE) {
-        log_report(log, LOGGER_WARN,
-                   "cannot remove the expired files of %s, and will retry later: %s", log->name,
-                   task->text.text);
-    } else if (log->start > t->limits.removed_from) {
-        discarded_expire(log);
+        dir_fail(task->dir, task->error, &task->text);
+    } else if (log != NULL) {
+        log->discarded.must_list = task->error != ERR_NONE && task->error != ERR_NOT_FOUND;
+        for (size_t at = 0; at < t->names.size;
+             at += strlen((const char *)t->names.data + at) + 1) {
+            list_file(log, (const char *)t->names.data + at);
+        }
+    }
+}
+
+static void listing_release(struct task *task)
+{
+    mem_free(CONTAINER_OF(task, struct listing_task, task)->log_path);
+    bytes_free(&CONTAINER_OF(task, struct listing_task, task)->names);
+}
+
+void discarded_list(struct log *log)
+{
+    static const struct task_ops task_ops = {listing_run, listing_finished, listing_release};
+    log->discarded.must_list = false;
+    if (log->discarded.additions > 0 && set_aside_is_active(log->dir)) {
+        struct listing_task *t = task_new(sizeof *t, log->dir, NULL, &task_ops);
+        t->log_path = mem_strdup(log->path);
+        log->dir->set_aside.unmeasured_count++;
+        task_submit(&t->task, log->dir->bulk_queue);
     }
 }
 
 void discarded_expire(struct log *log)
 {
-    static const struct task_ops task_ops = {expire_run, expire_finished, NULL};
-    const struct log_config *config = log->config;
-    if (!log->discarded.may_exist || log->discarded.running ||
-        !arbiter_admits(log, ACCESS_STATE, NULL)) {
-        return;
+    if (log->discarded.must_list) {
+        discarded_list(log);
     }
-    struct expire_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
-    bool has_time_limit = config->cleanup_delete && config->retention_ms >= 0;
-    t->now_ms = env_retention_start_ms(log->env);
-    int64_t expiry_ms = env_expiry_ms(log->env);
-    t->limits = (struct set_aside_file){.removed_from = log->start,
-                                        .created_ms = expiry_ms - config->set_aside_retention_ms,
-                                        .largest_timestamp_ms =
-                                            has_time_limit ? expiry_ms - config->retention_ms : -1};
-    t->is_purged = log->discarded.is_purged;
-    log->discarded.running = true;
-    log->discarded.may_exist = false;
-    arbiter_submit(&t->task, ACCESS_STATE, NULL, log_queue(log, LOG_QUEUE_BULK));
+    for (struct set_aside_item *item = log->discarded.items; item != NULL;
+         item = item->next_in_log) {
+        discarded_expire_file(item);
+    }
 }
 
 void discarded_on_added(struct log *log)
 {
     log->discarded.additions++;
-    log->discarded.may_exist = true;
     log->discarded.is_purged = false;
+    discarded_list(log);
+}
+
+void discarded_forget(struct log *log, const char *cause)
+{
+    while (log->discarded.items != NULL) {
+        if (cause != NULL && log->discarded.items->state != SET_ASIDE_ERASING) {
+            set_aside_audit_erasure(log->dir, log->discarded.items, cause);
+        }
+        set_aside_forget(log->dir, log->discarded.items);
+    }
 }

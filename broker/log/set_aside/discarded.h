@@ -11,16 +11,24 @@
 struct log;
 
 struct log_discarded {
-    uint32_t additions; /* incremented whenever the log has gained files */
-    bool may_exist;
+    struct set_aside_item *items; /* linked by next_in_log */
+    uint32_t additions;           /* incremented whenever the log has gained files */
+    bool must_list;               /* The last attempt has failed. */
     bool is_purged; /* All records were deleted before they expired, since the last addition. */
-    bool running;   /* A job is removing the expired files. */
 };
 
-/* Records that the log has gained files. Event-loop thread only. */
+/* The functions up to discarded_forget() are for the event-loop thread. */
+
+/* Records that the log has gained files, and lists them. */
 void discarded_on_added(struct log *log);
-/* Starts a job that removes the expired files, if the log has any files. Event-loop thread only. */
+/* Starts adding the log's files to the items of its log directory (set_aside.h). */
+void discarded_list(struct log *log);
+/* These start erasing the files that have expired. */
 void discarded_expire(struct log *log);
+void discarded_expire_file(struct set_aside_item *item);
+/* Unlists the files of a log that leaves its directory. If they are erased with it, `cause` is the
+ * text for the audit log, and otherwise NULL. */
+void discarded_forget(struct log *log, const char *cause);
 
 /* The remaining functions block, and are for worker threads. */
 

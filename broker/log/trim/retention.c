@@ -227,7 +227,7 @@ void log_advance_start(struct log *log, int64_t offset)
     if (log->failed || offset <= log->start) {
         return;
     }
-    if (log->discarded.may_exist || log->discarded.running) {
+    if (log->discarded.additions > 0) {
         /* A follower is not told why the offset advances. Old records that expire say nothing about
          * the newer ones that were discarded after them. */
         struct log_view view = log_view_of(log);
