@@ -191,7 +191,8 @@ const struct setting_def table_log[] = {
     NUMBER("log.set.aside.retention.ms", LONG, "604800000", 0, INT64_MAX, "ms", IMPLEMENTED,
            OURS | UNLISTED,
            "Specifies how long a replica keeps the records that an unclean election has discarded, "
-           "and damaged bytes that were skipped. The topic's retention and DeleteRecords remove "
+           "stray replicas that may have such records, and damaged bytes that were skipped. The "
+           "topic's retention and DeleteRecords remove "
            "them sooner. With 0, discarded records are not kept."),
     NUMBER("max.decompressed.message.bytes", INT, "2147483639", 1, 2147483639, "bytes", IMPLEMENTED,
            CLUSTER,

@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/checkers/statistics.h"
+#include "tests/sim/checkers/strays.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/image_visitors.h"
@@ -507,6 +508,10 @@ static bool server_converged(struct checker *checker, const struct server *serve
     if (converged.ok && has_replicas(server)) {
         replicas_each(server->broker->replicas, check_replica_converged, &converged);
     }
+    if (converged.ok && strays_find_pending(server) != NULL) {
+        snprintf(why, size, "server %d still has %s", server->id, strays_find_pending(server));
+        return false;
+    }
     return converged.ok;
 }
 
@@ -548,6 +553,7 @@ void checker_step(struct checker *checker)
         check_replicas(checker);
         each_replica(checker, check_leader);
         for (int i = 0; i < run->server_count; i++) {
+            strays_check(checker, &run->servers[i]);
             statistics_check(&checker->statistics[i], &run->servers[i]);
         }
         if (run->transactions != NULL) {
