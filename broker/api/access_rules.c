@@ -8,6 +8,7 @@
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/reflection.h"
 
 enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };
@@ -127,6 +128,23 @@ void access_hide_topic_configs(struct request *request, void *message)
             topic->configs.count = 0;
         }
     }
+}
+
+/* A client that may undelete and purge every topic also sees all of them. */
+void access_hide_deleted_topics(struct request *request, void *message)
+{
+    struct list_deleted_topics_response *response = message;
+    if (api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return;
+    }
+    int32_t count = 0;
+    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
+        if (api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
+            topic->borrowers = wire_str("");
+            response->topics.items[count++] = *topic;
+        }
+    }
+    response->topics.count = count;
 }
 
 /* This serves the Describe API of every group type. */

@@ -101,6 +101,7 @@ enum kafka_error access_alter_config(struct request *request, void *element);
 enum kafka_error access_delete_topic_name(struct request *request, void *element);
 enum kafka_error access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);
+void access_hide_deleted_topics(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
 
 void api_api_versions(struct request *request);

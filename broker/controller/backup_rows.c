@@ -101,13 +101,14 @@ enum kafka_error backup_rows_check_config(const struct controller *controller,
 }
 
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
-                              struct record_list *records)
+                              struct wire_str deleted_by, struct record_list *records)
 {
     int64_t now_ms = env_retention_start_ms(controller->env);
     struct stored_deleted_backup row = {.expires_ms =
                                             now_ms + backup_rows_history_ms(controller, topic),
                                         .deleted_ms = now_ms,
                                         .name = wire_str(topic->name),
+                                        .deleted_by = deleted_by,
                                         .partition_count = topic->partition_count};
     stored_table_put(records, controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id),
                      &row);

@@ -133,7 +133,7 @@ static void delete_one(struct controller *controller, struct api_call *call, int
     struct err_text text;
     deletion->budget.remaining = requested_count(call) - deletion->handled;
     enum kafka_error error =
-        deleted_topics_check(controller, topic, &deletion->budget, records, &text);
+        deleted_topics_check(controller, call, topic, &deletion->budget, records, &text);
     error =
         error != KAFKA_NONE ? error : mutation_quota_charge(call, topic->partition_count, &text);
     if (error != 0) {

@@ -19,6 +19,7 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
@@ -32,7 +33,6 @@
 #include "common/wire/messages/topic_record.h"
 
 enum {
-    DEFAULT_RETENTION_MS = 24 * 3600 * 1000,
     PURGE_INTERVAL_MS = 1000,
     PRINCIPAL_CHARS_MAX = 200,
     /* In a list of complete replicas: the replica was only the last known leader. */
@@ -73,8 +73,7 @@ static int64_t hold_limit_ms(const struct controller *controller)
 static int64_t cluster_retention_ms(const struct controller *controller)
 {
     int64_t limit_ms = hold_limit_ms(controller);
-    bool is_new = stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
-    return limit_ms != INT64_MAX ? limit_ms : (is_new ? DEFAULT_RETENTION_MS : 0);
+    return limit_ms != INT64_MAX ? limit_ms : held_topic_default_retention_ms(controller->image);
 }
 
 /* Returns for how long `topic`, or a topic without configs if it is NULL, would be held now. */
@@ -153,20 +152,47 @@ static int64_t count_records_left(const struct hold_budget *budget,
            (int64_t)records->count - 1;
 }
 
+static struct wire_str deleter_of(const struct api_call *call)
+{
+    const char *principal = call->client_principal != NULL ? call->client_principal : "";
+    return (struct wire_str){principal, (int32_t)strnlen(principal, PRINCIPAL_CHARS_MAX)};
+}
+
+/* A principal may add a row while it has fewer than are free, so it always leaves rows for others.
+ */
+static bool may_keep_backup(const struct image *image, const struct api_call *call,
+                            struct hold_budget *budget)
+{
+    size_t free_count = stored_table_room(image, STORED_DELETED_BACKUPS) - budget->backups;
+    if (stored_table_count(image, STORED_DELETED_BACKUPS) + budget->backups < free_count) {
+        return true;
+    }
+    if (!budget->has_counted_backups) {
+        LOCAL_ARENA(arena);
+        FOR_EACH_ROW(row, image, STORED_DELETED_BACKUPS, "") {
+            struct stored_deleted_backup backup;
+            budget->earlier_backups += stored_row_read(row, &arena, &backup) &&
+                                       wire_str_equal(backup.deleted_by, deleter_of(call));
+        }
+        budget->has_counted_backups = true;
+    }
+    return budget->earlier_backups + budget->backups < free_count;
+}
+
 enum kafka_error deleted_topics_check(const struct controller *controller,
-                                      const struct image_topic *topic,
-                                      const struct hold_budget *budget,
-                                      const struct record_list *records, struct err_text *text)
+                                      const struct api_call *call, const struct image_topic *topic,
+                                      struct hold_budget *budget, const struct record_list *records,
+                                      struct err_text *text)
 {
     if (backup_rows_history_ms(controller, topic) == 0) {
         return KAFKA_NONE;
     }
-    if (budget->backups >= stored_table_room(controller->image, STORED_DELETED_BACKUPS)) {
-        return ERR_FAIL(
-            text, KAFKA_POLICY_VIOLATION,
-            "the cluster keeps the recovery points of too many deleted topics; erase some with "
-            "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0",
-            topic->name);
+    if (!may_keep_backup(controller->image, call, budget)) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "the cluster keeps the recovery points of too many topics that this user "
+                        "has deleted; erase some with "
+                        "`barnabas topic purge`, or give topic %s remote.backup.history.ms=0",
+                        topic->name);
     }
     if (count_records_left(budget, records) <=
             held_topic_was_undeleted(controller->image, &topic->id) ||
@@ -188,9 +214,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
     struct held_topic held = {.name = wire_str(topic->name),
                               .topic_id = topic->id,
                               .partition_count = topic->partition_count,
-                              .deleted_by = wire_str(arena_printf(
-                                  &arena, "%.*s", PRINCIPAL_CHARS_MAX,
-                                  call->client_principal != NULL ? call->client_principal : "")),
+                              .deleted_by = deleter_of(call),
                               .deleted_ms = env_retention_start_ms(controller->env),
                               .deleted_offset = image_offset(image) + 1,
                               .retention_ms = hold_time_ms(controller, topic)};
@@ -234,7 +258,7 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     }
     if (backup_rows_history_ms(controller, topic) > 0) {
         budget->backups++;
-        backup_rows_keep_deleted(controller, topic, records);
+        backup_rows_keep_deleted(controller, topic, deleter_of(call), records);
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
@@ -276,6 +300,16 @@ static struct held_list list_held(const struct image *image, struct arena *arena
     return list;
 }
 
+static void prune_former_names(const struct image *image, struct record_list *records)
+{
+    FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
+        if (image_topic_by_id(image, &row->parts.topic_id) == NULL &&
+            !held_topic_exists(image, &row->parts.topic_id)) {
+            stored_table_delete(records, STORED_FORMER_NAMES, row->key);
+        }
+    }
+}
+
 /* Appends the removal of the expired topics and, if `is_crowded`, of the excess. */
 static void purge_topics(struct controller *controller, bool is_crowded)
 {
@@ -307,6 +341,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
                                 : "too many deleted topics are held");
         }
     }
+    prune_former_names(controller->image, &records);
     backup_rows_prune(controller, &records);
     restores_prune(controller, &records);
     if (records.count > 0) {
@@ -333,6 +368,7 @@ void deleted_topics_review(struct controller *controller)
         purge_topics(controller, true);
     }
     size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS) +
+                   stored_table_count(controller->image, STORED_FORMER_NAMES) +
                    stored_table_count(controller->image, STORED_RESTORES) +
                    stored_table_count(controller->image, STORED_DELETED_BACKUPS) +
                    stored_table_count(controller->image, STORED_BACKUP_PURGES);
@@ -414,8 +450,21 @@ static void list_deleted_backups(struct controller *controller, struct api_call 
     }
 }
 
-void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
-                                struct record_list *records UNUSED)
+static int32_t count_renamed_tiered(const struct image *image, struct arena *arena)
+{
+    int32_t count = 0;
+    FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
+        const struct image_topic *topic = image_topic_by_id(image, &row->parts.topic_id);
+        count +=
+            topic != NULL && row->parts.index == 0 &&
+            image_config_value(image, IMAGE_RESOURCE_TOPIC, topic->name, "remote.storage.enable") !=
+                NULL &&
+            !str_equal(topic->name, held_topic_first_name(image, &topic->id, topic->name, arena));
+    }
+    return count;
+}
+
+static void list_deleted(struct controller *controller, struct api_call *call)
 {
     const struct list_deleted_topics_request *request = call->request;
     struct list_deleted_topics_response *response = call->response;
@@ -450,6 +499,45 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
     }
     if (request->includes_backups) {
         list_deleted_backups(controller, call, name);
+        response->renamed_tiered_count = count_renamed_tiered(controller->image, call->arena);
+    }
+}
+
+static bool is_stranded(const struct image *image, const struct held_topic_state_partition *saved,
+                        int32_t leaving_id)
+{
+    struct image_ids complete = {saved->complete.items, saved->complete.count};
+    return image_broker(image, leaving_id) != NULL && ids_contain(complete, leaving_id) &&
+           ARRAY_ALL(id, complete.ids, complete.count,
+                     *id == leaving_id || image_broker(image, *id) == NULL ||
+                         stored_table_has_drain(image, *id));
+}
+
+/* The stored number of lost partitions does not follow the brokers' registrations, so they are
+ * counted again, in slices. */
+void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records UNUSED)
+{
+    const struct list_deleted_topics_request *request = call->request;
+    struct list_deleted_topics_response *response = call->response;
+    const struct image *image = controller->image;
+    int32_t *next = task_state(controller, sizeof *next, NULL);
+    if (response->topics.count == 0) {
+        list_deleted(controller, call);
+    }
+    while (*next < response->topics.count && task_may_continue(controller, 0)) {
+        LOCAL_ARENA(arena);
+        struct list_deleted_topics_response_topic *out = &response->topics.items[(*next)++];
+        struct held_topic topic;
+        struct held_topic_state state;
+        if (held_topic_get(image, &out->topic_id, &arena, &topic) &&
+            held_topic_get_state(image, &topic, &arena, &state)) {
+            out->lost_partition_count = count_lost(image, &state);
+            out->stranded_partition_count =
+                ARRAY_SUM(int32_t, saved, state.partitions.items, state.partitions.count,
+                          is_stranded(image, saved, request->leaving_broker_id));
+            task_count_items(controller, topic.part_count);
+        }
     }
 }
 
@@ -597,7 +685,7 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                         (int)count_lost(image, &state), (int)topic->partition_count, name);
     } else if (successor != NULL &&
                (!controller->config.delete_topic_enable ||
-                deleted_topics_check(controller, successor, &(struct hold_budget){0}, records,
+                deleted_topics_check(controller, call, successor, &(struct hold_budget){0}, records,
                                      NULL) != KAFKA_NONE ||
                 !deleted_topics_add(controller, call, successor, &(struct hold_budget){0},
                                     records))) {
@@ -608,6 +696,65 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
         add_undeleted_topic(image, topic, &state, call->arena, records);
         admit_undeleted(controller, call, name, &state);
     }
+}
+
+/* Adds the rows that keep the former name, for open transactions and for remote segments. */
+static void add_new_name(const struct image *image, const struct held_topic *topic,
+                         struct wire_str name, struct arena *arena, struct record_list *records)
+{
+    struct stored_key key = stored_key_of_part(&topic->topic_id, 0);
+    for (int32_t i = 1; stored_table_has(image, STORED_FORMER_NAMES, key.text); i++) {
+        key = stored_key_of_part(&topic->topic_id, i);
+    }
+    stored_table_put(records, image, STORED_FORMER_NAMES, key.text, topic);
+    const struct stored_row *row =
+        stored_table_find(image, STORED_RESTORES, UUID_TEXT(&topic->topic_id));
+    restored_topic restore;
+    if (stored_row_read(row, arena, &restore)) {
+        restore.name = name;
+        stored_table_put(records, image, STORED_RESTORES, row->key, &restore);
+    }
+}
+
+static void undelete_as_requested(struct controller *controller, struct api_call *call,
+                                  const struct held_topic *topic, struct record_list *records)
+{
+    const struct image *image = controller->image;
+    struct held_topic renamed = *topic;
+    renamed.name = ((const struct alter_deleted_topic_request *)call->request)->new_name;
+    const char *name = wire_str_dup(call->arena, renamed.name);
+    int32_t older = mixed_cluster_find_node(image, &controller->writer, controller->config.node_id,
+                                            BARNABAS_LEVEL_VERSIONED_ROWS);
+    struct err_text text;
+    if (renamed.name.size <= 0 || wire_str_equal(renamed.name, topic->name)) {
+        undelete_topic(controller, call, topic, records);
+    } else if (!topic_name_valid(renamed.name, &text)) {
+        REFUSE_UNDELETE(call, INVALID_REQUEST, "%s", text.text);
+    } else if (policy_topic_is_exempt(name) || strcmp(name, "__cluster_metadata") == 0) {
+        REFUSE_UNDELETE(call, INVALID_REQUEST, "the topic name %s is reserved; choose another",
+                        name);
+    } else if (older >= 0) {
+        REFUSE_UNDELETE(call, UNSUPPORTED_VERSION,
+                        "node %d cannot undelete a topic under another name; upgrade it",
+                        (int)older);
+    } else if (stored_table_room(image, STORED_FORMER_NAMES) == 0) {
+        REFUSE_UNDELETE(call, INVALID_REQUEST,
+                        "too many topics were undeleted under other names; delete and purge one");
+    } else {
+        undelete_topic(controller, call, &renamed, records);
+        add_new_name(image, topic, renamed.name, call->arena, records);
+        controller_audit(controller, call, "renamed deleted topic %.*s to %s",
+                         (int)topic->name.size, topic->name.data, name);
+    }
+}
+
+/* Returns true if the request repeats an undelete that has succeeded. */
+static bool is_undeleted(const struct image *image,
+                         const struct alter_deleted_topic_request *request)
+{
+    const struct image_topic *live = image_topic_by_id(image, &request->topic_id);
+    return live != NULL && held_topic_was_undeleted(image, &live->id) &&
+           (request->new_name.size <= 0 || wire_str_is(request->new_name, live->name));
 }
 
 void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
@@ -623,7 +770,7 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
     if (!is_held && request->purge && stored_row_read(backup_row, call->arena, &backup)) {
         topic = (struct held_topic){.name = backup.name, .topic_id = request->topic_id};
     } else if (!is_held) {
-        if (request->purge || !held_topic_was_undeleted(controller->image, &request->topic_id)) {
+        if (request->purge || !is_undeleted(controller->image, request)) {
             REFUSE_UNDELETE(
                 call, UNKNOWN_TOPIC_OR_PARTITION,
                 "no deleted topic with id %s is held; it may have expired or been purged",
@@ -632,7 +779,7 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         return;
     }
     if (!request->purge) {
-        undelete_topic(controller, call, &topic, records);
+        undelete_as_requested(controller, call, &topic, records);
     }
     if (response->error_code != KAFKA_NONE || request->validate_only) {
         record_list_truncate(records, 0);

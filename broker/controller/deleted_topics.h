@@ -10,14 +10,15 @@ struct hold_budget {
     size_t parts;
     size_t backups;
     int32_t remaining;
+    bool has_counted_backups;
+    size_t earlier_backups; /* If so, the principal's rows in STORED_DELETED_BACKUPS. */
 };
 
-/* Returns POLICY_VIOLATION, and sets `text`, if there is no room to keep the topic's recovery
- * points. */
+/* Returns POLICY_VIOLATION, and sets `text`, if the topic's recovery points cannot be kept. */
 enum kafka_error deleted_topics_check(const struct controller *controller,
-                                      const struct image_topic *topic,
-                                      const struct hold_budget *budget,
-                                      const struct record_list *records, struct err_text *text);
+                                      const struct api_call *call, const struct image_topic *topic,
+                                      struct hold_budget *budget, const struct record_list *records,
+                                      struct err_text *text);
 /* Adds the records and the audit line that delete a checked topic. Returns true if its data is
  * held. */
 bool deleted_topics_add(struct controller *controller, const struct api_call *call,

@@ -35,7 +35,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
                            wire_str_dup(ctx->arena, record->value));
         if (ctx->delta != NULL) {
             ctx->delta->released_topics |=
-                table == STORED_BACKUP_PURGES ||
+                table == STORED_BACKUP_PURGES || table == STORED_FORMER_NAMES ||
                 ((table == STORED_HELD_TOPICS || table == STORED_DELETED_BACKUPS) &&
                  record->value.size < 0);
         }

@@ -2,7 +2,7 @@
 
 #include "common/wire/messages/stored_values.h"
 
-enum { PART_BYTES = 512 };
+enum { PART_BYTES = 512, NEW_CLUSTER_RETENTION_MS = 24 * 3600 * 1000 };
 
 bool held_directory_is_unconfirmed(const struct uuid *directory)
 {
@@ -26,6 +26,34 @@ bool held_topic_exists(const struct image *image, const struct uuid *id)
 bool held_topic_was_undeleted(const struct image *image, const struct uuid *id)
 {
     return get_by_id(image, STORED_UNDELETED, id) != NULL;
+}
+
+static const struct stored_row *find_first_name(const struct image *image, const struct uuid *id)
+{
+    return image == NULL || stored_table_count(image, STORED_FORMER_NAMES) == 0
+               ? NULL
+               : stored_table_find(image, STORED_FORMER_NAMES, stored_key_of_part(id, 0).text);
+}
+
+bool held_topic_was_renamed(const struct image *image, const struct uuid *id)
+{
+    return find_first_name(image, id) != NULL;
+}
+
+const char *held_topic_first_name(const struct image *image, const struct uuid *id,
+                                  const char *name, struct arena *arena)
+{
+    struct held_topic first;
+    return stored_row_read(find_first_name(image, id), arena, &first)
+               ? wire_str_dup(arena, first.name)
+               : name;
+}
+
+int64_t held_topic_default_retention_ms(const struct image *image)
+{
+    return stored_table_has(image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER)
+               ? NEW_CLUSTER_RETENTION_MS
+               : 0;
 }
 
 int held_topic_compare_age(const void *a, const void *b)

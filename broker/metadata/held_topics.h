@@ -2,7 +2,9 @@
  *
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
  * struct held_topic_state in pieces. STORED_UNDELETED has the first leader epoch of each live topic
- * that was undeleted. Threading is as in image.h. */
+ * that was undeleted. An undelete under another name moves the struct held_topic to
+ * STORED_FORMER_NAMES, where it stays while the topic is live or held. The indexes there count from
+ * 0, oldest first. Threading is as in image.h. */
 #pragma once
 
 #include "broker/metadata/stored_tables.h"
@@ -16,8 +18,7 @@ bool held_directory_is_unconfirmed(const struct uuid *directory);
 /* The number of parts after which a heartbeat checks no further topic. */
 enum { HELD_REPORT_PARTS = 256 };
 
-/* Returns true if the topic is deleted but may return with the same id and name. `image` may be
- * NULL. */
+/* Returns true if the topic is deleted but may return with the same id. `image` may be NULL. */
 bool held_topic_exists(const struct image *image, const struct uuid *id);
 
 /* Compares two struct held_topic for qsort(). The latest deletion comes first. */
@@ -38,3 +39,11 @@ void held_topic_remove(struct record_list *records, const struct held_topic *top
 
 /* Returns true if a live topic was deleted and then undeleted. `image` may be NULL. */
 bool held_topic_was_undeleted(const struct image *image, const struct uuid *id);
+/* Returns true if a live or held topic has ever had another name. `image` may be NULL. */
+bool held_topic_was_renamed(const struct image *image, const struct uuid *id);
+/* Returns the name with which such a topic was created, in `arena`, or else `name`. */
+const char *held_topic_first_name(const struct image *image, const struct uuid *id,
+                                  const char *name, struct arena *arena);
+
+/* Returns deleted.topic.retention.ms for a cluster that does not set it. */
+int64_t held_topic_default_retention_ms(const struct image *image);

@@ -92,6 +92,11 @@ void delta_topic_created(struct image_delta *delta, const struct uuid *id, const
         return;
     }
     struct delta_topic *topic = topic_entry(delta, id, name);
+    if (topic->pub.deleted && strcmp(topic->pub.name, name) != 0) {
+        /* The topic was undeleted under another name, so its deletion stays in the list. */
+        HASH_DELETE(hh, delta->state->by_id, topic);
+        topic = topic_entry(delta, id, name);
+    }
     /* A topic that is deleted and recreated with the same id counts as changed, not created. */
     topic->pub.created = !topic->pub.deleted;
     topic->pub.deleted = false;

@@ -1,13 +1,21 @@
 /* Computes the delta between two independent images, as needed after loading a snapshot. */
 #include "broker/metadata/image_internal.h"
 
+/* A topic that was undeleted under another name counts as deleted and created. */
+static const struct image_topic *find_same_topic(const struct image *image,
+                                                 const struct image_topic *topic)
+{
+    const struct image_topic *found = image_topic_by_id(image, &topic->id);
+    return found != NULL && strcmp(found->name, topic->name) == 0 ? found : NULL;
+}
+
 void image_delta_between(struct image_delta *delta, const struct image *from,
                          const struct image *to)
 {
     ASSERT(delta != NULL && from != to);
     /* List deletions first, because a new topic may reuse the name of a deleted one. */
     FOR_EACH_TOPIC(topic, from) {
-        if (image_topic_by_id(to, &topic->id) == NULL) {
+        if (find_same_topic(to, topic) == NULL) {
             delta_topic_deleted(delta, topic);
         }
     }
@@ -22,7 +30,7 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
         }
     }
     FOR_EACH_TOPIC(topic, to) {
-        const struct image_topic *before = image_topic_by_id(from, &topic->id);
+        const struct image_topic *before = find_same_topic(from, topic);
         if (before == NULL) {
             delta_topic_created(delta, &topic->id, topic->name);
         }

@@ -135,10 +135,6 @@ void configs_set(struct configs_node *node, const char *key, size_t key_size, co
 void configs_unset(struct configs_node *node, const char *key, size_t key_size);
 bool configs_remove(struct image *image, enum image_resource type, const char *name, size_t size);
 
-/* Sets a row, or deletes it if `value` is NULL. */
-void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
-                        const char *text);
-
 struct broker_node *broker_new(void);
 struct controller_node *controller_new_node(void);
 struct feature_node *feature_new(const char *name, size_t size, int16_t level);

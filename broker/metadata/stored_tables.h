@@ -65,3 +65,6 @@ bool stored_table_of_resource(int type, struct wire_str name, enum stored_table 
 bool stored_table_has_drain(const struct image *image, int32_t broker_id);
 /* Returns the number of STORED_KEY_BLOCKS_OFFSET, or -1. */
 int64_t stored_table_blocks_offset(const struct image *image);
+/* Applies a row's ConfigRecord to the image. A NULL `text` deletes the row. */
+void stored_table_apply(struct image *image, struct wire_str resource, const char *key,
+                        const char *text);

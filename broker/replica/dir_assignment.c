@@ -149,7 +149,7 @@ static struct log_dir *find_existing_dir(const struct replica *replica, struct l
             found = dir;
         }
     }
-    return found;
+    return found != NULL ? found : held_replicas_find_closing_dir(replica);
 }
 
 static bool is_unassigned(const struct uuid *assigned)

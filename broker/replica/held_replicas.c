@@ -28,6 +28,15 @@ struct unopened_search {
     struct log_dir *dir;
 };
 
+static bool is_assigned_under_other_name(const struct replica_manager *manager, const char *name,
+                                         const struct uuid *id, int32_t index)
+{
+    const struct image *image = manager->update.image;
+    const struct image_partition *partition = image_partition_of(image, id, index);
+    return partition != NULL && ids_contain(partition->replicas, manager->config.broker_id) &&
+           strcmp(image_topic_by_id(image, id)->name, name) != 0;
+}
+
 static void hold_unopened(void *ctx, const char *topic, int32_t partition, const struct uuid *id)
 {
     const struct unopened_search *search = ctx;
@@ -38,6 +47,10 @@ static void hold_unopened(void *ctx, const char *topic, int32_t partition, const
         /* An unreadable row keeps the log in any case. */
         int64_t offset = held_topic_get(image, id, &arena, &held) ? held.deleted_offset : -1;
         held_logs_add(search->dir, topic, partition, id, offset, current_mark(search->manager));
+    } else if (image != NULL &&
+               is_assigned_under_other_name(search->manager, topic, id, partition)) {
+        /* The replica finds a held log by its topic id, and gives it the new name. */
+        held_logs_add(search->dir, topic, partition, id, -1, current_mark(search->manager));
     }
 }
 
@@ -62,6 +75,22 @@ enum mark_history held_replicas_compare_mark(const struct replica_manager *manag
     bool has_passed =
         mark.epoch_checksum >= 0 && epoch_checksum(manager, epoch) == mark.epoch_checksum;
     return has_passed ? MARK_PASSED : MARK_INCOMPARABLE;
+}
+
+struct log_dir *held_replicas_find_closing_dir(const struct replica *replica)
+{
+    const struct list *removed = &replica->manager->removed;
+    if (!held_topic_was_renamed(replica->manager->image, &replica->key.topic_id)) {
+        return NULL;
+    }
+    for (struct list *node = removed->next; node != removed; node = node->next) {
+        const struct replica *old = CONTAINER_OF(node, struct replica, removed_node);
+        if (old->is_held && old->log != NULL && old->key.partition == replica->key.partition &&
+            uuid_equal(&old->key.topic_id, &replica->key.topic_id)) {
+            return old->dir;
+        }
+    }
+    return NULL;
 }
 
 bool held_replicas_has_stray(const struct replica *replica)

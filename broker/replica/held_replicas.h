@@ -19,13 +19,15 @@ int64_t held_replicas_epoch_start(const struct replica *replica);
 
 /* The rest is private to the replica module. */
 
-/* Holds the directories of the topics that were deleted while this broker was down. */
+/* Holds the directories of the topics that were deleted or renamed while this broker was down. */
 void held_replicas_catch_up(struct replica_manager *manager);
 /* Frees the replica's closed log, and holds its files. */
 void held_replicas_add_closed(struct replica *replica);
 /* Empty or old metadata also lacks a hold, so only its history shows whether the hold has ended. */
 enum mark_history held_replicas_compare_mark(const struct replica_manager *manager,
                                              struct held_mark mark);
+/* Returns the directory in which the replica's log is still open under a former name, or NULL. */
+struct log_dir *held_replicas_find_closing_dir(const struct replica *replica);
 /* Returns true if a directory has an unassigned stray of the replica's partition. */
 bool held_replicas_has_stray(const struct replica *replica);
 /* Returns the online directory that holds the partition, or is about to, or else NULL. */

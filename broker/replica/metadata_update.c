@@ -64,7 +64,8 @@ void replicas_begin_update(struct replica_manager *manager, const struct image *
         manager->update.previous = manager->image;
         manager->image = image_clone(image);
     }
-    if (manager->update.previous == NULL) {
+    if (manager->update.previous == NULL ||
+        (delta->released_topics && stored_table_count(image, STORED_FORMER_NAMES) > 0)) {
         held_replicas_catch_up(manager);
     }
     manager->is_review_due = delta->released_topics || manager->update.previous == NULL;
@@ -95,15 +96,15 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
         replica->awaits_update = false;
         env_post(manager->env, &replica->advance_post); /* The high watermark has waited. */
     }
+    const struct image_topic *topic = image_topic_by_id(manager->update.image, &key->topic_id);
     if (change->kind == CHANGE_DELETE) {
-        ASSERT(image_topic_by_id(manager->update.image, &key->topic_id) == NULL);
         if (replica != NULL) {
-            replica->is_held = held_topic_exists(manager->image, &key->topic_id);
+            /* A topic that still exists was undeleted under another name. */
+            replica->is_held = topic != NULL || held_topic_exists(manager->image, &key->topic_id);
             replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         }
         return;
     }
-    const struct image_topic *topic = image_topic_by_id(manager->update.image, &key->topic_id);
     if (topic != NULL && change->kind == CHANGE_PARTITION) {
         ASSERT(key->partition < topic->partition_count);
         replicas_apply_partition(manager, topic, topic->partitions[key->partition], cache);

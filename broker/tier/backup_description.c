@@ -537,7 +537,7 @@ static void warn_of_loss(const struct description *description, struct descripti
                       "%lld to %lld is kept until it is purged; "
                       "restore it with `barnabas backup restore %s --at %s --as NAME`",
                       (long long)old->log_start_offset, (long long)old->end_offset - 1,
-                      description->partition->remote->topic,
+                      tiered_partition_topic(description->partition),
                       backup_format_time(old->time_ms, &task->arena));
     }
 }
@@ -631,6 +631,9 @@ static void describe_partition(struct description_task *task)
     *out = (struct backup_partition){
         .time_ms = env_timestamp_ms(partition->tier->env),
         .topic = wire_str(partition->remote->topic),
+        .new_name = wire_str(str_equal(topic->name, partition->remote->topic)
+                                 ? ""
+                                 : arena_strdup(arena, topic->name)),
         .partition_count = topic->partition_count,
         .replication_factor = (int16_t)(state->replicas.count - state->adding.count),
         .is_tiered = log_configuration(partition->log)->tiered,

@@ -129,7 +129,7 @@ static void force_roll(struct tiered_partition *partition, int64_t target_ms)
 bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64_t *offset)
 {
     struct tier *tier = partition->tier;
-    const char *topic = partition->remote->topic;
+    const char *topic = tiered_partition_topic(partition);
     const struct image_configs *configs =
         image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, topic);
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
@@ -163,7 +163,7 @@ int64_t tiered_partition_retention_limit(const struct tiered_partition *partitio
     }
     const struct tier *tier = partition->tier;
     const struct image_configs *configs =
-        image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, partition->remote->topic);
+        image_configs(tier->config.image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition));
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
     struct backup_status status = tiered_partition_backup(partition);
     bool waits = env_now_ms(tier->env) - status.exposed_since_ms < target_ms &&

@@ -33,6 +33,13 @@ struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic
     return tiered;
 }
 
+const char *tiered_partition_topic(const struct tiered_partition *partition)
+{
+    const struct image_topic *topic =
+        image_topic_by_id(partition->tier->config.image, &partition->key.topic_id);
+    return topic != NULL ? topic->name : partition->remote->topic;
+}
+
 void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode)
 {
     ASSERT(tier_mode_may_change(partition->mode, mode));

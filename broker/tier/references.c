@@ -28,8 +28,9 @@ static void keep_file_history(const struct tiered_partition *partition,
     policy->file_history_ms =
         info.text != NULL ? strtoll(info.text, NULL, 10)
                           : MIN(partition->description->content.file_history_ms, INT64_MAX / 4);
-    if (info.effective_text == NULL && image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC,
-                                                          partition->remote->topic, name) == NULL) {
+    if (info.effective_text == NULL &&
+        image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC,
+                           tiered_partition_topic(partition), name) == NULL) {
         policy->history_ms = MAX(policy->history_ms, policy->file_history_ms);
     }
 }
@@ -47,7 +48,7 @@ struct history_policy references_history_policy(const struct tiered_partition *p
     }
     struct history_policy policy = {
         .history_ms = tier_history_ms(
-            tier, image_configs(image, IMAGE_RESOURCE_TOPIC, partition->remote->topic)),
+            tier, image_configs(image, IMAGE_RESOURCE_TOPIC, tiered_partition_topic(partition))),
         .expiry_ms = env_expiry_ms(tier->env),
         .replaced_ms = env_retention_start_ms(tier->env),
         .purge_offset = purge.metadata_offset <= image_offset(image) ? purge.metadata_offset : 0,

@@ -241,8 +241,8 @@ struct tier {
 };
 
 #define tier_log_line(tiered, level, format, ...)                                                  \
-    logger_partition(env_logger((tiered)->tier->env), (level), (tiered)->remote->topic,            \
-                     (tiered)->key.partition, "%s-%d: " format, (tiered)->remote->topic,           \
+    logger_partition(env_logger((tiered)->tier->env), (level), tiered_partition_topic(tiered),     \
+                     (tiered)->key.partition, "%s-%d: " format, tiered_partition_topic(tiered),    \
                      (tiered)->key.partition, __VA_ARGS__)
 
 /* jobs.c */
@@ -261,6 +261,8 @@ struct tiered_partition *tier_find_partition(const struct tier *tier, const stru
 /* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
 struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
                                             const struct uuid *topic_id, int32_t partition);
+/* Returns the topic's current name. partition->remote has the name with which it was created. */
+const char *tiered_partition_topic(const struct tiered_partition *partition);
 /* The transition must be listed in plan/mode.h. Set or clear partition->log first. */
 void tiered_partition_set_mode(struct tiered_partition *partition, enum tier_mode mode);
 /* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review

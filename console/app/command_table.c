@@ -173,10 +173,11 @@ static const struct command commands[] = {
     {"topic list-deleted", "",
      "list the deleted topics that are held or backed up, with their expiry",
      .run = backup_list_deleted_topics, .formats = "csv"},
-    {"topic undelete", "NAME",
-     "bring back a held topic with its settings and group offsets; NAME may be its id",
-     .action = &action_topic_undelete, .options = "replace allow-loss",
-     .confirm = "NAME with --replace", .example = "orders"},
+    {"topic undelete", "NAME...",
+     "bring back held topics with their settings and group offsets; NAME may be a topic id or a "
+     "pattern such as 'app-*'",
+     .action = &action_topic_undelete, .options = "as replace allow-loss",
+     .confirm = "NAME with --replace, or cluster to replace several", .example = "orders"},
     {"topic purge", "NAME",
      "erase all deleted topics of this name and their recovery points now; NAME may be the id of "
      "one",
@@ -469,7 +470,8 @@ static const struct command commands[] = {
     {"policy set", "PREFIX RULE=VALUE...",
      "restrict the topics whose names start with PREFIX. RULE is partitions, replication.factor or "
      "a topic config (MIN..MAX, A,B or not:A,B), name (a pattern), manual.assignment (false), "
-     "total.topics, total.partitions or total.retention.bytes",
+     "total.topics, total.partitions or total.retention.bytes. With exception=true, the rules "
+     "replace those of shorter prefixes",
      .action = &action_policy_set, .example = "team-a. retention.ms=1h..7d total.partitions=500"},
     {"policy delete", "PREFIX [RULE]...", "delete all rules of a prefix, or the named ones",
      .action = &action_policy_delete, .example = "team-a. retention.ms"},

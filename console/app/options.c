@@ -251,7 +251,7 @@ static const struct option_row rows[] = {
     {"points", 0, NULL, "list each recovery point", OFFSET(recovery.lists_points)},
     {"before", 0, "TIME", "erase only the recovery points before this time: " TIME_FORMAT_USAGE,
      .parse = parse_before},
-    {"as", 0, "NAME", "restore one topic under this name", OFFSET(recovery.new_name)},
+    {"as", 0, "NAME", "bring one topic back under this name", OFFSET(recovery.new_name)},
     {"on-gap", 0, "keep-before|keep-after",
      "if a partition's backup has gaps, restore the records before the first or after the last",
      .parse = parse_on_gap},

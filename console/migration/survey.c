@@ -311,6 +311,13 @@ static void check_held_topics(const struct survey *s)
             "Under Apache Kafka or Barnabas 0.9.0, a deleted topic can no longer be undeleted or "
             "restored.");
     }
+    if (response.renamed_tiered_count > 0) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, "cluster",
+            "Before going back, delete each, and undelete it with --as and its first name.",
+            "Apache Kafka cannot find the remote segments of a tiered topic that was undeleted "
+            "under another name.");
+    }
 }
 
 static void check_policies(const struct survey *s)

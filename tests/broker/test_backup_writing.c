@@ -701,6 +701,33 @@ static void a_second_purge_does_not_cancel_the_first(void **state UNUSED)
     tiered_await_objects(t, 0);
 }
 
+static void one_principal_cannot_block_the_deletions_of_another(void **state UNUSED)
+{
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("remote.backup.history.ms", "600000");
+    struct controller *controller = brokers_get(t, 1)->broker->controller;
+    struct uuid id = image_topic_by_name(controller->image, "t")->id;
+    struct controller copy = *controller;
+    copy.image = image_clone(controller->image);
+    brokers_delete_topic(t, "t");
+    const struct stored_row *row =
+        stored_table_find(controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&id));
+    const struct stored_table_def *table = &stored_table_defs[STORED_DELETED_BACKUPS];
+    for (size_t i = 0; i < table->rows_max / 2; i++) {
+        struct uuid other = uuid_from_number(1000 + i);
+        stored_table_apply(copy.image, wire_str(table->resource), UUID_TEXT(&other), row->text);
+    }
+    for (int is_same = 0; is_same < 2; is_same++) {
+        struct api_call deletion = {.client_principal = is_same ? "User:ANONYMOUS" : "User:bob"};
+        assert_int_equal(deleted_topics_check(&copy, &deletion, image_topic_by_id(copy.image, &id),
+                                              &(struct hold_budget){0}, &(struct record_list){0},
+                                              NULL),
+                         is_same ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
+    }
+    image_free(copy.image);
+}
+
 static void a_deletion_needs_room_for_its_recovery_points(void **state UNUSED)
 {
     start_cluster(ONE_BROKER);
@@ -708,7 +735,7 @@ static void a_deletion_needs_room_for_its_recovery_points(void **state UNUSED)
     const struct controller *controller = brokers_get(t, 1)->broker->controller;
     struct hold_budget full = {.backups = stored_table_defs[STORED_DELETED_BACKUPS].rows_max};
     for (int has_history = 0; has_history < 2; has_history++) {
-        assert_int_equal(deleted_topics_check(controller,
+        assert_int_equal(deleted_topics_check(controller, &(struct api_call){0},
                                               image_topic_by_name(controller->image, "t"), &full,
                                               &(struct record_list){0}, NULL),
                          has_history ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
@@ -1190,6 +1217,7 @@ int main(void)
                                   end_cluster),
         cmocka_unit_test_teardown(a_second_purge_does_not_cancel_the_first, end_cluster),
         cmocka_unit_test_teardown(a_deletion_needs_room_for_its_recovery_points, end_cluster),
+        cmocka_unit_test_teardown(one_principal_cannot_block_the_deletions_of_another, end_cluster),
         cmocka_unit_test_teardown(a_file_without_the_history_does_not_shorten_it, end_cluster),
         cmocka_unit_test_teardown(deleted_records_and_topics_stay_for_the_history, end_cluster),
         cmocka_unit_test_teardown(only_a_new_cluster_has_a_history_by_default, end_cluster),

@@ -14,6 +14,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/register_broker_record.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "common/wire/messages/update_features.h"
 #include "common/wire/messages/write_txn_markers.h"
 #include "tests/broker/share_consumer_fixture.h"
@@ -60,7 +61,7 @@ static void *call(int16_t key, int16_t version, const void *request)
 static int16_t alter(struct alter_deleted_topic_request request)
 {
     const struct alter_deleted_topic_response *response =
-        call(WIRE_ALTER_DELETED_TOPIC, 0, &request);
+        call(WIRE_ALTER_DELETED_TOPIC, 1, &request);
     assert_int_equal(response->error_code != 0, response->error_message.size > 0);
     brokers_run(t, 3000);
     return response->error_code;
@@ -633,6 +634,10 @@ static void test_keeps_the_state_of_share_groups(void **state)
     initialize_state(shares, &id, 5, 7);
     delete_topic();
     assert_int_equal(ALTER(id), 0);
+    delete_topic();
+    assert_int_equal(ALTER(id, .new_name = wire_str("u")), 0);
+    brokers_delete_topic(t, "u");
+    assert_int_equal(ALTER(id, .new_name = wire_str("t")), 0);
     assert_memory_equal(stored_state(shares), "7+", 2);
     share_fixture_free(shares);
 }
@@ -653,6 +658,159 @@ static void test_keeps_remote_segments_until_the_purge(void **state)
     assert_int_equal(ALTER(id, .purge = true), 0);
     assert_null(tiered_find_object(t, "", ".log"));
     assert_null(held_dir(1));
+}
+
+static int16_t undelete_as(const char *name)
+{
+    return ALTER(id, .new_name = wire_str(name));
+}
+
+static int64_t count_records(const char *topic)
+{
+    assert_true(brokers_leader(t, topic) > 0);
+    return brokers_read(t, brokers_leader(t, topic), topic, 0);
+}
+
+static int64_t offset_in(const char *topic)
+{
+    struct offset_fetch_request request = {.group_id = wire_str("g")};
+    ITEMS_NEW(&f->arena, request.topics, 1)->name = wire_str(topic);
+    ITEMS_NEW(&f->arena, request.topics.items->partition_indexes, 1);
+    const struct offset_fetch_response *response = call(WIRE_OFFSET_FETCH, 7, &request);
+    return response->error_code != 0 ? -response->error_code
+                                     : response->topics.items->partitions.items->committed_offset;
+}
+
+static void test_new_name_keeps_both_topics(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    brokers_set_topic_config(t, "t", "segment.ms", "123456");
+    brokers_produce(t, "t", 10);
+    commit(7);
+    delete_topic();
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 2);
+    commit(1);
+    assert_int_equal(undelete_as("../u"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(undelete_as("__share_group_state"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(undelete_as("__cluster_metadata"), KAFKA_INVALID_REQUEST);
+    static const char *const names[] = {"u", "v", "u"};
+    FOR_EACH(name, names, ARRAY_LENGTH(names)) {
+        assert_int_equal(undelete_as(*name), 0);
+        assert_int_equal(undelete_as(*name), 0);
+        assert_int_equal(undelete_as("other"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+        cycle_power();
+        assert_int_equal(count_records(*name), 10);
+        assert_int_equal(offset_in(*name), 7);
+        EXPECT(image_config_value(image(), IMAGE_RESOURCE_TOPIC, *name, "segment.ms"), "123456");
+        assert_int_equal(count_records("t"), 2);
+        assert_int_equal(offset_in("t"), 1);
+        brokers_delete_topic(t, *name);
+    }
+    assert_int_equal(ALTER(id, .purge = true), 0);
+    assert_int_equal(stored_table_count(image(), STORED_FORMER_NAMES), 0);
+}
+
+static void test_new_name_reaches_a_broker_that_was_down(void **state UNUSED)
+{
+    start(THREE_BROKERS);
+    brokers_reassign(t, "t", (int32_t[]){3}, 1);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    brokers_kill(t, 3);
+    brokers_run(t, 8000);
+    delete_topic();
+    assert_int_equal(undelete_as("u"), 0);
+    brokers_start(t, 3);
+    brokers_run(t, 5000);
+    assert_int_equal(count_records("u"), 10);
+}
+
+static void test_new_name_waits_until_the_log_has_closed(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    sim_disk_hang(brokers_get(t, 1)->node, ~0U, "/t-0", 3000000);
+    delete_topic();
+    assert_null(held_dir(1));
+    assert_int_equal(undelete_as("u"), 0);
+    brokers_run(t, 5000);
+    assert_int_equal(count_records("u"), 10);
+}
+
+static void test_new_name_survives_a_crash_before_the_rename(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    sim_disk_hang(brokers_get(t, 1)->node, ~0U, ".held", 5000000);
+    assert_int_equal(undelete_as("u"), 0);
+    assert_non_null(held_dir(1));
+    cycle_power();
+    assert_int_equal(count_records("u"), 10);
+}
+
+static void test_new_name_gets_the_outcome_of_an_open_transaction(void **state UNUSED)
+{
+    start(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), 0);
+    assert_int_equal(commit_offset(f, 5, 0, -1, 7), 0);
+    delete_topic();
+    assert_int_equal(undelete_as("u"), 0);
+    assert_int_equal(offset_in("u"), -KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), 0);
+    brokers_run(t, 3000);
+    assert_int_equal(replica_high_watermark(brokers_replica(t, 1, "u")), 2);
+    (void)offset_in("u"); /* This starts the move of the offset. */
+    brokers_run(t, 1000);
+    assert_int_equal(offset_in("u"), 7);
+    brokers_delete_topic(t, "u");
+    assert_int_equal(undelete_as("t"), 0);
+    expect_stable(2, 0);
+}
+
+static void test_new_name_keeps_remote_segments(void **state UNUSED)
+{
+    start_on(tiered_brokers_new(1, ONE_BROKER, (const char *[]){RETENTION "=600000", NULL}));
+    delete_topic();
+    id = tiered_create_topic(t, "t");
+    brokers_produce(t, "t", 11);
+    tiered_await_local_start(t, 1, "t", 10);
+    delete_topic();
+    assert_int_equal(undelete_as("u"), 0);
+    cycle_power();
+    brokers_produce(t, "u", 10);
+    tiered_await_local_start(t, 1, "u", 15);
+    assert_int_equal(count_records("u"), 21);
+    brokers_delete_topic(t, "u");
+    assert_int_equal(ALTER(id, .purge = true), 0);
+    tiered_await_objects(t, 0);
+}
+
+static int32_t count_stranded(int32_t broker_id)
+{
+    const struct list_deleted_topics_response *response =
+        call(WIRE_LIST_DELETED_TOPICS, 0,
+             &(struct list_deleted_topics_request){.name = WIRE_STR_NULL,
+                                                   .leaving_broker_id = broker_id});
+    return response->topics.items->stranded_partition_count;
+}
+
+static void test_losses_follow_the_registered_brokers(void **state UNUSED)
+{
+    start(THREE_BROKERS);
+    brokers_reassign(t, "t", (int32_t[]){3}, 1);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    assert_int_equal(count_stranded(2), 0);
+    assert_int_equal(count_stranded(3), 1);
+    brokers_stop(t, 3);
+    brokers_run(t, 8000);
+    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 3});
+    assert_int_equal(list("t")->topics.items->lost_partition_count, 1);
+    brokers_start(t, 3);
+    assert_int_equal(list("t")->topics.items->lost_partition_count, 0);
 }
 
 static void test_one_principal_cannot_displace_another(void **state)
@@ -708,6 +866,7 @@ static void test_authorization_and_audit(void **state)
             raw_conn_call(alice, WIRE_LIST_DELETED_TOPICS, 0,
                           &(struct list_deleted_topics_request){.name = WIRE_STR_NULL}, &f->arena);
         assert_int_equal(listed->error_code, i < 1 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
+        assert_int_equal(listed->topics.count, i == 2); /* She may not describe the topic. */
         const struct alter_deleted_topic_response *altered =
             raw_conn_call(alice, WIRE_ALTER_DELETED_TOPIC, 0,
                           &(struct alter_deleted_topic_request){.topic_id = id}, &f->arena);
@@ -781,6 +940,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_replica_that_restarted_uncleanly_is_not_eligible, stop),
         cmocka_unit_test(test_keeps_the_state_of_share_groups),
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
+        cmocka_unit_test_teardown(test_new_name_keeps_both_topics, stop),
+        cmocka_unit_test_teardown(test_new_name_reaches_a_broker_that_was_down, stop),
+        cmocka_unit_test_teardown(test_new_name_waits_until_the_log_has_closed, stop),
+        cmocka_unit_test_teardown(test_new_name_survives_a_crash_before_the_rename, stop),
+        cmocka_unit_test_teardown(test_new_name_gets_the_outcome_of_an_open_transaction, stop),
+        cmocka_unit_test_teardown(test_new_name_keeps_remote_segments, stop),
+        cmocka_unit_test_teardown(test_losses_follow_the_registered_brokers, stop),
         cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),

@@ -1,7 +1,8 @@
 /* Fuzzes AlterDeletedTopic and ListDeletedTopics on a simulated broker.
  *
  * The input is a series of steps: a control byte, and the bodies of the two requests. The byte's
- * low bits delete topic "t", create it, and choose a held topic's id. The others are a delay. */
+ * low bits delete topic "t", create it, and choose a held topic's id. The highest adds a new name.
+ * The others are a delay. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -10,7 +11,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "tests/broker/single_broker_fixture.h"
 
-enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8 };
+enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8, RENAMES = 128 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,8 +22,9 @@ static bool run_step(struct raw_conn *conn, struct wire_in *in, struct arena *ar
     struct list_deleted_topics_request list;
     struct alter_deleted_topic_request alter;
     struct wire_str name = wire_str("t");
+    int16_t version = (control & RENAMES) != 0;
     if (wire_decode(&wire_list_deleted_topics_request, 0, in, &list, arena) != ERR_NONE ||
-        wire_decode(&wire_alter_deleted_topic_request, 0, in, &alter, arena) != ERR_NONE) {
+        wire_decode(&wire_alter_deleted_topic_request, version, in, &alter, arena) != ERR_NONE) {
         return false;
     }
     raw_conn_call(conn, WIRE_PRODUCE, 9, new_produce_request(arena, 1, 1), arena);
@@ -41,7 +43,7 @@ static bool run_step(struct raw_conn *conn, struct wire_in *in, struct arena *ar
         alter.topic_id = held->topics.items[alter.topic_id.bytes[0] % held->topics.count].topic_id;
     }
     const struct alter_deleted_topic_response *altered =
-        raw_conn_call(conn, WIRE_ALTER_DELETED_TOPIC, 0, &alter, arena);
+        raw_conn_call(conn, WIRE_ALTER_DELETED_TOPIC, version, &alter, arena);
     ASSERT(altered->error_code != KAFKA_UNKNOWN_SERVER_ERROR);
     ASSERT((altered->error_code != KAFKA_NONE) == (altered->error_message.size > 0));
     one_broker_run(conn->server, control / DELAY_UNIT);

@@ -61,6 +61,54 @@ class Undelete(unittest.TestCase):
         c.run('topic undelete orders --allow-loss --confirm orders')
         c.until('the committed records', lambda: len(c.read('orders', 0)) == 10)
 
+    @pytest.mark.slow
+    def test_patterns_and_a_new_name(self):
+        c = self.start(1)
+        for topic in 'app-a', 'app-b', 'app-c', 'other', 'unwanted':
+            c.run('topic create %s 1 1 %s' % (topic, TIERED))
+        c.write('app-a', 0, 'original')
+        c.commit('billing', 'app-a', 0, 7)
+        c.wait_backed_up('app-a')
+        records = c.read('app-a')
+        for topic in 'app-a', 'app-b', 'app-c', 'other', 'unwanted':
+            c.run('topic delete %s --confirm %s' % (topic, topic))
+        c.run('topic create app-a 1 1')
+        c.write('app-a', 0, 'newer')
+        self.assertIn('up to 10 records so far, 10 of them unread', c.run('topic undelete app-a --replace --dry-run'))
+        c.commit('billing', 'app-a', 0, 4)
+        c.commit('audit', 'app-a', 0, 9)
+        self.assertIn('up to 10 records so far, 6 of them unread', c.run("topic undelete 'app-*' --replace --dry-run"))
+        self.assertIn('--as needs one topic', c.run("topic undelete 'app-*' --as old", 1))
+        self.assertIn('holds no deleted topic typo', c.run('topic undelete other typo', 1))
+        self.assertRegex(c.run("topic undelete 'app-*' other", 1), '(?s)app-a.*has taken the name.*Partly done')
+        c.run('topic undelete app-a --as old')
+        self.assertEqual([row['topic'] for row in c.rows('topic list-deleted')], ['unwanted'])
+        self.assertEqual((c.read('old'), c.committed('billing', 'old'), c.committed('billing', 'app-a')), (records, 7, 4))
+        self.assertIn('remote segments', c.attempt('cluster check-migration').stdout)
+        c.write('old', 0, 'later')
+        c.wait_backed_up('old')
+        c.run('backup restore old --as copy --no-groups')
+        self.assertEqual(c.read('copy'), c.read('old'))
+
+    @pytest.mark.long
+    def test_a_drain_names_the_topics_that_it_strands(self):
+        c = self.start(3)
+        for topic, replicas in ('single', '3'), ('pair', '2,3'), ('live', '3'):
+            c.run('topic create %s 1 1' % topic)
+            c.run('partition reassign %s-0 %s' % (topic, replicas))
+            c.write(topic, 0, 'kept')
+        for topic in 'single', 'pair':
+            c.run('topic delete %s --confirm %s' % (topic, topic))
+        warning = '1 held topic cannot be fully undeleted: single.'
+        output = ' '.join(c.run('broker drain 3').split())
+        self.assertEqual(output.count(warning), 2, output)
+        self.assertNotIn('switched off', output)
+        self.assertIn('undeleted: pair.', ' '.join(c.run('broker drain 2 --dry-run').split()))
+        c.broker(3).stop()
+        c.until('the preview', lambda: warning in ' '.join(c.attempt('broker unregister 3 --dry-run').stdout.split()))
+        c.run('broker unregister 3 --confirm 3')
+        self.assertEqual({row['topic']: row['lost_partitions'] for row in c.rows('topic list-deleted')}, {'single': 1, 'pair': 0})
+
     def test_reused_name_and_purge(self):
         c = self.start(1)
         c.run('topic create orders 1 1 ' + TIERED)

@@ -7,6 +7,7 @@
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
+#include "broker/metadata/stored_tables.h"
 
 const struct group_type *const all_group_types[] = {&classic_group_type, &consumer_protocol.type,
                                                     &share_protocol.type, &streams_protocol.type,
@@ -132,6 +133,8 @@ void groups_set_image(struct groups *groups, const struct image *image,
     groups->image = image;
     groups->coordinator.partition_count = topic != NULL ? topic->partition_count : 0;
     groups->topics_version += delta->topic_count > 0;
+    groups->rename_version +=
+        delta->released_topics && stored_table_count(image, STORED_FORMER_NAMES) > 0;
     bool visibility_changed = delta->entry_count > 0; /* The entries include the ACLs. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         visibility_changed |= delta->topics[i]->created;

@@ -68,7 +68,8 @@ struct groups {
     struct resolution_queue *resolutions; /* Keyed by group ID. */
     struct logger_limit size_warnings;
     struct logger_limit share_state_warnings;
-    uint64_t last_serial; /* See mark_visited. */
+    uint64_t last_serial;   /* See mark_visited. */
+    int64_t rename_version; /* Changes when a topic may have been undeleted under another name. */
     struct group_changes changes;
 };
 
@@ -117,6 +118,7 @@ struct group {
     int64_t created_version; /* The first membership_version, which no other group has had. */
     struct group_offsets offsets;
     int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
+    int64_t restored_version;         /* The rename_version at its last completion. */
     struct coordinator_charge charge; /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
     UT_hash_handle hh;

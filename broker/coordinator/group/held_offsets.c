@@ -2,7 +2,8 @@
  *
  * Such an offset stays where it is, and its topic id hides it. If the group commits to a newer
  * topic of the same name, that batch first copies the offset to an alias, "!TOPIC_ID", which is not
- * a legal topic name and sorts before all of them. It moves back once the topic is undeleted. */
+ * a legal topic name and sorts before all of them. It moves back once the topic is undeleted.
+ * If the topic is undeleted under another name, its offsets move there from either place. */
 #include "broker/coordinator/group/held_offsets.h"
 
 #include "broker/coordinator/group/group_internal.h"
@@ -16,6 +17,18 @@ bool held_offsets_is_hidden(const struct committed_offset *offset,
 {
     const struct uuid *id = &offset->value.topic_id;
     return !uuid_is_zero(id) && (current == NULL || !uuid_equal(id, &current->id));
+}
+
+bool held_offsets_may_return(const struct image *image, const struct uuid *id,
+                             const struct image_topic *current)
+{
+    const struct image_topic *live = image_topic_by_id(image, id);
+    return live != NULL ? live != current : held_topic_exists(image, id);
+}
+
+bool held_offsets_are_renamed(const struct group *group)
+{
+    return group->restored_version == group->shard->service->rename_version;
 }
 
 static void copy_offset(struct coordinator_batch *batch, const struct group *group, const char *to,
@@ -38,10 +51,11 @@ const struct committed_offset *held_offsets_find(const struct group *group,
 {
     const struct image *image = group->shard->service->image;
     const struct committed_offset *offset =
-        stored_table_count(image, STORED_HELD_TOPICS) > 0
+        stored_table_count(image, STORED_HELD_TOPICS) > 0 || !held_offsets_are_renamed(group)
             ? offsets_find(&group->offsets, wire_str(topic->name), partition)
             : NULL;
-    return offset != NULL && held_topic_exists(image, &offset_latest_value(offset)->topic_id)
+    return offset != NULL &&
+                   held_offsets_may_return(image, &offset_latest_value(offset)->topic_id, topic)
                ? offset
                : NULL;
 }
@@ -54,8 +68,24 @@ void held_offsets_save(struct coordinator_batch *batch, const struct group *grou
     copy_offset(batch, group, alias, offset);
 }
 
-/* Moves back as many of the alias's offsets as fit in a batch. A pending one stays, and is moved
- * once it has a value. Returns false if nothing was appended. */
+/* Returns a live topic of another name that has an offset in `stored`, or NULL. */
+static const struct image_topic *find_misplaced(const struct image *image,
+                                                const struct topic_offsets *stored)
+{
+    FOR_EACH(offset, stored->partitions, stored->count) {
+        const struct image_topic *topic = image_topic_by_id(image, offset_newest_topic_id(*offset));
+        if (topic != NULL && strcmp(topic->name, stored->name) != 0) {
+            return topic;
+        }
+        if (stored->name[0] == HELD_ALIAS_PREFIX) {
+            break; /* All its offsets have the same topic. */
+        }
+    }
+    return NULL;
+}
+
+/* Moves as many of the topic's offsets from `alias`, which may be a former name, as fit in a batch.
+ * One with a pending commit is moved later. Returns false if nothing was appended. */
 static bool restore_batch(struct group *group, const struct topic_offsets *alias,
                           const struct image_topic *topic)
 {
@@ -68,7 +98,7 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
                                         offset->partition};
         const struct committed_offset *newer =
             offsets_find(&group->offsets, wire_str(topic->name), key.partition);
-        if (!offset->has_value) {
+        if (offset->pending != NULL || !uuid_equal(&offset->value.topic_id, &topic->id)) {
             continue;
         }
         if (held_offsets_find(group, topic, key.partition) != NULL) {
@@ -91,16 +121,17 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
 bool held_offsets_restore(struct group *group)
 {
     const struct group_offsets *offsets = &group->offsets;
-    for (int32_t i = 0; i < offsets->count && offsets->topics[i]->name[0] == HELD_ALIAS_PREFIX;
+    const struct groups *service = group->shard->service;
+    bool checks_all = !held_offsets_are_renamed(group);
+    for (int32_t i = 0;
+         i < offsets->count && (checks_all || offsets->topics[i]->name[0] == HELD_ALIAS_PREFIX);
          i++) {
-        struct uuid id;
-        const struct image_topic *topic = uuid_parse(offsets->topics[i]->name + 1, &id)
-                                              ? image_topic_by_id(group->shard->service->image, &id)
-                                              : NULL;
+        const struct image_topic *topic = find_misplaced(service->image, offsets->topics[i]);
         if (topic != NULL && !restore_batch(group, offsets->topics[i], topic)) {
             return false;
         }
         i = topic != NULL ? -1 : i; /* An append changes the array. */
     }
+    group->restored_version = service->rename_version;
     return group->restored_end_offset <= replica_high_watermark(group->shard->base.replica);
 }

@@ -6,14 +6,21 @@
 struct committed_offset;
 struct coordinator_batch;
 struct group;
+struct image;
 struct image_topic;
+struct uuid;
 
 enum { HELD_ALIAS_PREFIX = '!' };
 
 /* Returns true if the offset is not one of `current`, the topic that now has its name, or NULL. */
 bool held_offsets_is_hidden(const struct committed_offset *offset,
                             const struct image_topic *current);
-/* Returns the offset of a held topic that a commit to this partition would overwrite, or NULL. */
+/* Returns true if the topic `id` is held, or is live and is not `current`, which may be NULL. */
+bool held_offsets_may_return(const struct image *image, const struct uuid *id,
+                             const struct image_topic *current);
+/* Returns true if no offset of the group has yet to move to the new name of its topic. */
+bool held_offsets_are_renamed(const struct group *group);
+/* Returns the offset of another topic that a commit to this partition would overwrite, or NULL. */
 const struct committed_offset *
 held_offsets_find(const struct group *group, const struct image_topic *topic, int32_t partition);
 /* Adds the record that copies such an offset to its alias. */

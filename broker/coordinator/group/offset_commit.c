@@ -8,6 +8,7 @@
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
 #include "common/wire/messages/offset_commit.h"
@@ -82,6 +83,11 @@ static void begin_commit(struct commit *commit)
     if (shard == NULL) {
         return;
     }
+    struct group *existing =
+        commit->service->rename_version > 0 ? group_find(shard, commit->group_id) : NULL;
+    if (existing != NULL && !held_offsets_are_renamed(existing)) {
+        (void)held_offsets_restore(existing); /* check_partition() refuses what must wait. */
+    }
     commit->batch = coordinator_batch_of(&shard->base);
     commit->batch.account = commit->account;
     commit->group = group_find(shard, commit->group_id);
@@ -138,6 +144,24 @@ static void save_held_offset(struct commit *commit, const struct image_topic *to
     }
 }
 
+static enum kafka_error check_partition(struct commit *commit, const struct image_topic *topic,
+                                        int32_t partition)
+{
+    struct group *group = commit->group;
+    if (group == NULL) {
+        return KAFKA_NONE;
+    }
+    /* A topic must not have offsets under two names, because nothing tells which is newer. */
+    if (!held_offsets_are_renamed(group) &&
+        held_topic_was_renamed(commit->service->image, &topic->id)) {
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    }
+    return !commit->is_restore && group->type->check_commit_partition != NULL
+               ? group->type->check_commit_partition(group, &commit->committer, &topic->id,
+                                                     partition)
+               : KAFKA_NONE;
+}
+
 /* Adds one partition's offset to the batch, and returns the partition's own error. */
 static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
                                    int32_t partition, int64_t offset, int32_t leader_epoch,
@@ -159,11 +183,7 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         commit->service->config.offset_metadata_max_bytes) {
         return KAFKA_OFFSET_METADATA_TOO_LARGE;
     }
-    struct group *group = commit->group;
-    if (group != NULL && !commit->is_restore && group->type->check_commit_partition != NULL) {
-        commit->error =
-            group->type->check_commit_partition(group, &commit->committer, &topic->id, partition);
-    }
+    commit->error = check_partition(commit, topic, partition);
     int64_t now_ms = env_retention_start_ms(commit->service->env);
     struct offset_commit_key key = {commit->group_id, wire_str(topic->name), partition};
     if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, topic, metadata)) {

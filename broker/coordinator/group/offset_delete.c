@@ -4,7 +4,6 @@
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
-#include "broker/metadata/held_topics.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_delete.h"
 
@@ -387,12 +386,12 @@ static bool is_stale(void *ctx, const struct committed_offset *offset)
     const struct stale_check *check = ctx;
     const struct image *image = check->shard->service->image;
     ASSERT(image != NULL);
-    if (held_topic_exists(image, &offset->value.topic_id) ||
-        held_topic_exists(image, offset_newest_topic_id(offset))) {
+    if (held_offsets_may_return(image, &offset->value.topic_id, check->topic) ||
+        held_offsets_may_return(image, offset_newest_topic_id(offset), check->topic)) {
         return false;
     }
-    if (check->topic == NULL) { /* An alias of an undeleted topic has yet to move back. */
-        return image_topic_by_id(image, offset_newest_topic_id(offset)) == NULL;
+    if (check->topic == NULL) {
+        return true;
     }
     return !offset_has_topic_id(offset, &check->topic->id) &&
            (check->was_deleted ||

@@ -8,7 +8,8 @@
  * - A marker ends whichever transaction is open. The transactional ID therefore cannot write to a
  *   partition until the removal of its held marker is committed.
  * - A transaction lists its topics by name. Every topic of that name that was deleted during the
- *   transaction gets a marker, which is harmless where the transaction has no records. */
+ *   transaction gets a marker, which is harmless where the transaction has no records. This
+ *   includes a topic that has since been undeleted under another name. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/rpc/batch.h"
@@ -31,12 +32,16 @@ struct held_markers {
 static const struct txn_deletions *list_deletions(struct transactions *service)
 {
     struct txn_deletions *all = &service->deletions;
-    size_t row_count = stored_table_count(service->image, STORED_HELD_TOPICS);
+    size_t row_count = stored_table_count(service->image, STORED_HELD_TOPICS) +
+                       stored_table_count(service->image, STORED_FORMER_NAMES);
     if (all->is_stale || all->row_count != row_count) {
         arena_free(&all->arena);
         *all = (struct txn_deletions){.row_count = row_count};
         ITEMS_RESERVE(&all->arena, *all, row_count);
         FOR_EACH_ROW(row, service->image, STORED_HELD_TOPICS, "") {
+            all->count += stored_row_read(row, &all->arena, &all->items[all->count]);
+        }
+        FOR_EACH_ROW(row, service->image, STORED_FORMER_NAMES, "") {
             all->count += stored_row_read(row, &all->arena, &all->items[all->count]);
         }
         ARRAY_SORT(all->items, all->count, held_topic_compare_age);

@@ -131,7 +131,7 @@ enum err backup_read_topic(const struct remote_call *call, const struct backup_l
     int32_t count = topic->partition_count;
     if (last.time_ms > topic->time_ms || (at_ms > 0 && topic->time_ms > at_ms)) {
         wire_value_copy(to, wire_value_view(&wire_backup_partition, 0, &last), arena);
-        topic->name = last.topic;
+        topic->name = last.new_name.size > 0 ? last.new_name : last.topic;
     }
     topic->partition_count = MAX(count, last.partition_count);
     topic->is_backed_up = true;

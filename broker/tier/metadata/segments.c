@@ -62,6 +62,9 @@ static void free_if_unused(struct stored_log *log)
 struct remote_log *remote_log_open(struct remote_metadata *metadata, const char *topic,
                                    const struct uuid *topic_id, int32_t partition)
 {
+    LOCAL_ARENA(arena);
+    /* The name is a part of the object keys, so it must not change with an undelete. */
+    topic = held_topic_first_name(metadata->config.image, topic_id, topic, &arena);
     struct remote_record of = {.topic = topic, .topic_id = *topic_id, .partition = partition};
     struct stored_log *log = find_log(metadata, &of, true);
     log->references++;

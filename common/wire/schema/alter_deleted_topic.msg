@@ -10,14 +10,15 @@
 #   UNSUPPORTED_VERSION         the cluster has a node of Apache Kafka or of an older release
 #   POLICY_VIOLATION            a tenant policy would refuse it as a new topic
 #   INVALID_REQUEST             anything else that is impossible
-request alter_deleted_topic_request versions 0 flexible 0- key 20011
+request alter_deleted_topic_request versions 0-1 flexible 0- key 20011
   topic_id uuid 0-
   purge bool 0-  # Erases the topic's data and recovery points in place of undeleting it. It need not be held.
   # Deletes, and holds, a topic that has taken the name, as one does that clients create automatically.
   replace bool 0-
   allow_lost bool 0-  # Lost partitions stay offline until an unclean leader election.
   validate_only bool 0-
-response alter_deleted_topic_response versions 0 flexible 0- key 20011
+  new_name string 1-  # The name of the undeleted topic. Empty selects its former name.
+response alter_deleted_topic_response versions 0-1 flexible 0- key 20011
   throttle_time_ms int32 0-
   error_code int16 0-
   error_message string 0- null 0- default null

@@ -13,7 +13,8 @@ data backup_header versions 0 flexible 0- key 20000
 # The untagged fields are the newest recovery point, which is all that release 0.10.0 reads.
 data backup_partition versions 0 flexible 0- key 20001
   time_ms int64 0-
-  topic string 0-
+  topic string 0-  # As in the keys of the segments.
+  new_name string 0- tag 10230 0-  # The name of the topic, if an undelete has changed it.
   partition_count int32 0-
   replication_factor int16 0-
   # The topic's own, and what it inherits of backup_cluster's topic_defaults. None is sensitive.

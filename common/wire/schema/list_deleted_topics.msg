@@ -1,9 +1,11 @@
 # A private API: lists the deleted topics whose data is held (deleted.topic.retention.ms), newest
 # first. Any broker forwards it to the active controller. It needs DESCRIBE on the cluster.
+# Without ALTER on the cluster, it omits the topics that the client may not describe.
 # A topic is listed as soon as DeleteTopics has succeeded, or never. At most 8192 topics are held.
 request list_deleted_topics_request versions 0 flexible 0- key 20010
   name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
   includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the recovery points are left.
+  leaving_broker_id int32 0- default -1 tag 10230 0-  # See stranded_partition_count.
 response list_deleted_topics_response versions 0 flexible 0- key 20010
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -23,4 +25,8 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     expires_ms int64 0-  # Unix time, or 0 if the topic is no longer held
     backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time, or 0.
     borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
+    # The further partitions that would be lost if leaving_broker_id and all drained brokers were
+    # removed, and of which that broker has a complete replica. Release 0.10.0 does not count them.
+    stranded_partition_count int32 0- default -1 tag 10230 0-
   backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.
+  renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

@@ -46,6 +46,7 @@ data stored_deleted_backup versions 0 flexible 0- key 20020
   deleted_ms int64 0-
   name string 0-
   partition_count int32 0-
+  deleted_by string 0- tag 10230 0-  # a principal
 
 # See purge_backup.msg.
 data stored_purge versions 0 flexible 0- key 20021

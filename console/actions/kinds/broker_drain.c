@@ -1,4 +1,5 @@
 /* Moves all replicas off a broker. */
+#include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
 
@@ -16,15 +17,25 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
                                            .is_delegated = rebalance_is_delegated(spec, m)},
                    false);
     rebalance_delegate(plan, spec, m, HEALING_DRAIN);
-    if (plan->already_applied && rebalance_is_delegated(spec, m)) {
+    if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
+        rebalance_is_delegated(spec, m)) {
         text_add(plan->notice, " Broker %d is drained, and can be switched off.", (int)b->id);
     }
     action_warn_hidden_topics(plan, m);
     return true;
 }
 
-ACTION_KIND(action_drain) = {.name = "drain",
-                             .arguments = {action_spec_set_broker},
-                             .plan = plan_drain,
-                             .empties_broker = true,
-                             REBALANCE_OPS};
+#define DRAIN .name = "drain", .plan = plan_drain, .empties_broker = true, REBALANCE_OPS
+
+/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops with_held_topics = {DRAIN, .query = held_topics_query};
+    if (m->healing != NULL) {
+        action_spec_set_kind(spec, &with_held_topics);
+    }
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_drain) = {DRAIN, .arguments = {action_spec_set_broker}, .resolve = resolve};

@@ -3,6 +3,7 @@
 #include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
 
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
@@ -27,6 +28,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
                  id);
     } else {
         PLAN_ALLOW(plan, "The broker will register again if it is restarted.");
+        (void)held_topics_warn_stranded(spec, plan->notice);
         text_format(plan->confirm_name, "%s", id);
     }
     return true;
@@ -52,16 +54,22 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
-ACTION_KIND(action_unregister) = {
-    .name = "unregister",
-    .arguments = {action_spec_set_broker},
-    .plan = plan_unregister,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: unregister",
-    .send = send_request,
-    .verify = verify,
-    .state_label = "broker",
-    .failed = "Unregistration failed",
-    .api = "UnregisterBroker",
-    .irreversible = "only the broker can register itself; start it again",
-};
+#define UNREGISTRATION                                                                             \
+    .name = "unregister", .plan = plan_unregister, .kafka_command = kafka_command,                 \
+    .confirm_hint = "y: unregister", .send = send_request, .verify = verify,                       \
+    .state_label = "broker", .failed = "Unregistration failed", .api = "UnregisterBroker",         \
+    .irreversible = "only the broker can register itself; start it again"
+
+/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops with_held_topics = {UNREGISTRATION, .query = held_topics_query};
+    if (m->healing != NULL) {
+        action_spec_set_kind(spec, &with_held_topics);
+    }
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_unregister) = {UNREGISTRATION, .arguments = {action_spec_set_broker},
+                                  .resolve = resolve};

@@ -2,6 +2,7 @@
 
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
+#include "console/actions/kinds/held_topics.h"
 #include "console/model/healing.h"
 #include "console/model/planning.h"
 
@@ -398,7 +399,7 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
                  ? "Done: %d partition%s reassigned."
                  : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, text_plural(action_progress(a).done));
-    if (a->spec.ops->empties_broker) {
+    if (a->spec.ops->empties_broker && !held_topics_warn_stranded(&a->spec, headline)) {
         text_add(headline,
                  " The broker can be switched off. To remove it once it has stopped, run: barnabas "
                  "broker unregister %d --confirm %d",

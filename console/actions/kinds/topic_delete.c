@@ -254,25 +254,11 @@ static bool verify_purge(const struct action *a, UNUSED const struct model *m, c
     return !remains;
 }
 
-static bool verify_undelete(const struct action *a, const struct model *m, char now[TEXT_MAX])
-{
-    const struct model_topic *t = model_find_topic(m, a->plan.rows->topic);
-    if (t == NULL || !uuid_equal(&t->id, &a->plan.rows->topic_id)) {
-        return false;
-    }
-    int online = ARRAY_SUM(int, p, t->partitions, t->partition_count, p->leader != MODEL_NO_BROKER);
-    text_add(now, "%d of %d partitions online", online, t->partition_count);
-    return online == t->partition_count;
-}
-
 #define HELD                                                                                       \
     .arguments = {action_spec_set_topic}, .query = query, .plan = plan_held, .row = format_held,   \
     .send = send_held, .read_response = send_next_held, .can_validate = true,                      \
     .state_label = "topic", .failed = "Request failed", .api = "AlterDeletedTopic",                \
     .checks_topic_ids = true
 
-ACTION_KIND(action_topic_undelete) = {HELD, .name = "topic-undelete", .verify = verify_undelete,
-                                      .needs.parts = 1u << MODEL_ACLS,
-                                      .irreversible = "use `topic delete` instead"};
 ACTION_KIND(action_topic_purge) = {HELD, .name = "topic-purge", .verify = verify_purge,
                                    .irreversible = "erased records cannot be restored"};

@@ -1,5 +1,6 @@
-/* Deletes, creates again, undeletes and purges topics of one name, while it produces to them and
- * commits their offsets. After the faults it undeletes each topic that is still held, and reads it.
+/* Deletes, creates again, undeletes and purges topics, while it produces to them and commits their
+ * offsets. All are created with one name, and some are undeleted under a second one. After the
+ * faults it undeletes each topic that is still held, and reads it.
  *
  * Invariants:
  * - A leader has every acknowledged record of its topic, at its offset, unless an unclean
@@ -40,6 +41,7 @@ enum { OFFSETS_PER_GENERATION = 1000000, TXNS_MAX = 1000, TXN_TIMEOUT_MS = 5000 
 enum txn_outcome { OUTCOME_UNKNOWN, OUTCOME_ABORTED, OUTCOME_COMMITTED };
 
 static const char name[] = "undo"; /* of the topics, the group and the transactional id */
+static const char second_name[] = "redo";
 static const char marking_config[] = "delete.retention.ms";
 
 struct acked_record {
@@ -167,11 +169,13 @@ static void on_altered(struct call *call, const struct client_result *result)
 static void alter(struct undelete_workload *w, const struct uuid *id, bool purge)
 {
     struct simulation *run = w->actor.simulation;
-    struct call *call = begin(w, NULL, WIRE_ALTER_DELETED_TOPIC, 0, on_altered);
+    const char *new_name = random_chance(run, 40) ? second_name : name;
+    struct call *call = begin(w, NULL, WIRE_ALTER_DELETED_TOPIC, 1, on_altered);
     *(struct alter_deleted_topic_request *)call->body = (struct alter_deleted_topic_request){
         .topic_id = *id,
         .purge = purge,
         .replace = true,
+        .new_name = wire_str(new_name),
         .allow_lost = run->recovering || random_chance(run, 20)};
     if (purge) {
         recovery_points_on_topic_purge(run, id);
@@ -502,15 +506,15 @@ static void check_held(struct undelete_workload *w, struct generation *g)
 }
 
 /* Returns the generation that has the name, or NULL. */
-static struct generation *check_live(struct undelete_workload *w)
+static struct generation *check_live(struct undelete_workload *w, const char *live_name)
 {
     struct simulation *run = w->actor.simulation;
-    const struct image_topic *topic = image_topic_by_name(image_of(w), name);
+    const struct image_topic *topic = image_topic_by_name(image_of(w), live_name);
     if (topic == NULL) {
         return NULL;
     }
     const char *config =
-        image_config_value(image_of(w), IMAGE_RESOURCE_TOPIC, name, marking_config);
+        image_config_value(image_of(w), IMAGE_RESOURCE_TOPIC, live_name, marking_config);
     struct generation *g = w->generations;
     while (g < w->generations + w->count && !uuid_equal(&g->id, &topic->id)) {
         g++;
@@ -549,6 +553,17 @@ static struct generation *check_live(struct undelete_workload *w)
         }
     }
     return g;
+}
+
+/* Checks the topics of both names. Returns the one to use in this step, or NULL. */
+static struct generation *choose_live(struct undelete_workload *w)
+{
+    struct simulation *run = w->actor.simulation;
+    struct generation *first = check_live(w, name);
+    struct generation *second = check_live(w, second_name);
+    bool uses_second = second != NULL && (run->recovering ? second->verified <= second->count
+                                                          : random_chance(run, 50));
+    return uses_second ? second : first;
 }
 
 static bool purge_row(void *ctx, const struct stored_row *row)
@@ -607,7 +622,7 @@ static void step(struct actor *actor)
             server->data_losses > 0 ||
             (server->broker != NULL && missing_disks_is_unmounted(server, SERVER_SECOND_DIR));
     }
-    struct generation *live = check_live(w);
+    struct generation *live = choose_live(w);
     struct generation *other = &w->generations[random_below(run, w->count)];
     int64_t what = random_below(run, 100);
     FOR_EACH_MUTABLE(g, w->generations, w->count) {
@@ -616,10 +631,13 @@ static void step(struct actor *actor)
     if (w->in_flight) {
         return;
     }
-    if (w->pass != run->final_crash_done && live != NULL) {
-        live->verified = 0;
+    if (w->pass != run->final_crash_done) {
+        FOR_EACH_MUTABLE(g, w->generations, w->count) {
+            g->verified = image_topic_by_id(image_of(w), &g->id) != NULL ? 0 : g->verified;
+        }
+        w->pass = run->final_crash_done;
+        live = choose_live(w);
     }
-    w->pass = run->final_crash_done;
     if (run->recovering) {
         w->pending = wind_up(w, live);
     } else if (run->transactions != NULL && (w->producer_id < 0 || w->is_txn_open) &&

@@ -7,6 +7,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_self_healing.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
@@ -26,12 +28,14 @@ static struct describe_self_healing_response report;
 static struct describe_self_healing_response_goal goals[2];
 static struct describe_self_healing_response_blocked blocked;
 static int64_t report_age_ms;
+static struct list_deleted_topics_response held;
 
 static int setup(void **state)
 {
     bulk_init(&cluster, 3);
     cluster.read_ms = FIXTURE_NOW_MS;
     report_age_ms = 0;
+    held.topics.count = 0;
     report = (struct describe_self_healing_response){.rebuild_delay_ms = 900000,
                                                      .disk_threshold_percent = 80,
                                                      .max_bytes_per_second = 20 << 20,
@@ -92,6 +96,11 @@ static void preview(const struct action_ops *ops, int broker, struct action_copy
     action_free(&action);
     poll_after(0);
     assert_int_equal(action_open(&action, model, "", &spec, &why), ERR_NONE);
+    if (action.spec.ops->query != NULL) { /* This result never becomes stale. */
+        action.query = MEM_NEW(struct action_query, .started_ms = INT64_MAX);
+        action.spec.queried = &held;
+        poll_after(0);
+    }
 }
 
 static void confirm(void)
@@ -140,6 +149,22 @@ static void test_drain_is_followed_to_its_end(void **state)
     FOR_EACH(row, action.plan.rows, 3) {
         assert_int_equal(row->to_replicas.ids[2], 4);
     }
+}
+
+static void test_drain_names_stranded_topics(void **state UNUSED)
+{
+    struct list_deleted_topics_response_topic topics[] = {
+        {.name = wire_str("safe")}, {.name = wire_str("single"), .stranded_partition_count = 1}};
+    held.topics.items = topics;
+    held.topics.count = 2;
+    preview(&action_drain, 1, (struct action_copy_options){0});
+    assert_non_null(strstr(action.plan.notice, "1 held topic cannot be fully undeleted: single."));
+    char *headline = TEXT_BUFFER;
+    action_drain.done(&action, headline);
+    assert_true(strstr(headline, "single") != NULL && strstr(headline, "switched off") == NULL);
+    topics[0].stranded_partition_count = -1; /* Release 0.10.0 does not count them. */
+    preview(&action_drain, 1, (struct action_copy_options){0});
+    assert_non_null(strstr(action.plan.notice, "Held topics may need broker 1"));
 }
 
 static void test_preview_keeps_to_the_disk_threshold(void **state)
@@ -326,6 +351,7 @@ static int run(const char *name)
             test_cluster_throttle_changes_an_intent_and_lists_none_of_its_replicas, setup,
             teardown),
         cmocka_unit_test_setup_teardown(test_drain_is_followed_to_its_end, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drain_names_stranded_topics, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cancelled_drain_is_no_success, setup, teardown),
         cmocka_unit_test_setup_teardown(test_advice_names_the_rebuilt_broker, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview_keeps_to_the_disk_threshold, setup, teardown),

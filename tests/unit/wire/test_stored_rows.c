@@ -64,6 +64,14 @@ static const struct sample {
      ",'lostPartitionCount':0,'deletedBy':'User:ann','deletedMs':17672256000"
      "00,'deletedOffset':812,'retentionMs':86400000,'hasRemoteData':true,'pa"
      "rtCount':1}"},
+    {STORED_FORMER_NAMES, "-1024", ID "/0",
+     "@v0:076f726465727300000000000000000000000000000007000000010000000009557365723a616e6e0000"
+     "019b76daa800000000000000032c0000000005265c00010000000100",
+     "@v0:076f726465727300000000000000000000000000000007000000010000000009557365723a616e6e0000"
+     "019b76daa800000000000000032c0000000005265c00010000000100",
+     "{'name':'orders','topicId':'AAAAAAAAAAAAAAAAAAAABw','partitionCount':1,"
+     "'lostPartitionCount':0,'deletedBy':'User:ann','deletedMs':1767225600000,"
+     "'deletedOffset':812,'retentionMs':86400000,'hasRemoteData':true,'partCount':1}"},
     {STORED_HELD_PARTS, "-1021", ID "/0",
      "00000006020d726574656e74696f6e2e6d730235000200000004000000020300000001000000020200000001"
      "01010000",
