@@ -4,24 +4,111 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/stored_values.h"
 
-enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64 };
+enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64, RULE_KEY_BYTES = 512 };
 
-static void preview_topic(const struct policy_rule *rule, const struct policy_scan *scan,
-                          int64_t *items_left, const struct image_topic *stored,
-                          struct policy_topic *topic)
+static const struct stored_row *find_rule(const struct image *image, const char *prefix,
+                                          size_t size, const char *name)
+{
+    char key[RULE_KEY_BYTES];
+    snprintf(key, sizeof key, "%.*s %s", (int)size, prefix, name);
+    const struct stored_row *row = stored_table_find(image, STORED_POLICIES, key);
+    return row != NULL && row->status == STORED_READABLE ? row : NULL;
+}
+
+/* Returns true if the first `size` bytes of `prefix` are an exception with a rule of that name. */
+static bool replaces_shorter(const struct image *image, const char *prefix, size_t size,
+                             const char *name)
+{
+    return !starts_with(name, "total.") && find_rule(image, prefix, size, name) != NULL &&
+           find_rule(image, prefix, size, POLICY_EXCEPTION_NAME) != NULL;
+}
+
+/* Returns true if an exception with a longer prefix replaces the rule for this topic. */
+static bool is_replaced(const struct image *image, const struct policy_rule *rule,
+                        const char *topic)
+{
+    for (size_t size = strlen(topic); size > strlen(rule->prefix); size--) {
+        if (replaces_shorter(image, topic, size, rule->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns false if `row` is NULL or unreadable. */
+static bool read_rule(const struct stored_row *row, struct arena *arena, struct policy_rule *rule)
+{
+    struct stored_text value;
+    if (!stored_row_read(row, arena, &value)) {
+        return false;
+    }
+    char *name = arena_strdup(arena, row->key);
+    const char *prefix = strsep(&name, " ");
+    *rule = (struct policy_rule){prefix, name, .value = wire_str_dup(arena, value.text)};
+    return true;
+}
+
+/* Compares a stored rule with those of shorter prefixes. Invalid rules are not enforced. */
+static bool agrees_with_shorter(const struct image *image, const struct broker_settings *settings,
+                                const struct stored_row *row, struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    struct policy_rule rule;
+    struct policy_rule outer;
+    /* Only a rule for names needs policy_rule_free(). */
+    if (!read_rule(row, &arena, &rule) || strcmp(rule.name, "name") == 0 ||
+        !policy_rule_parse(&rule, settings, &arena, text)) {
+        return true;
+    }
+    for (size_t size = strlen(rule.prefix);
+         size > 0 && !replaces_shorter(image, rule.prefix, size, rule.name); size--) {
+        if (read_rule(find_rule(image, rule.prefix, size - 1, rule.name), &arena, &outer) &&
+            policy_rule_parse(&outer, settings, &arena, text) &&
+            policy_rule_contradicts(&rule, &outer)) {
+            return ERR_FAIL(text, false,
+                            "%s=%s of the policy %s* contradicts the policy %s*, which requires it "
+                            "to be %s; change one of them, or give %s* the rule exception=true",
+                            rule.name, rule.value, rule.prefix, outer.prefix, outer.allowed,
+                            rule.prefix);
+        }
+    }
+    return true;
+}
+
+bool policies_agree(const struct image *image, const struct broker_settings *settings,
+                    const char *prefix, const char *name, struct err_text *text)
+{
+    FOR_EACH_ROW(row, image, STORED_POLICIES, prefix) {
+        if (!starts_with(row->key, prefix)) {
+            break;
+        }
+        if ((strcmp(name, POLICY_EXCEPTION_NAME) == 0 ||
+             strcmp(name, strchr(row->key, ' ') + 1) == 0) &&
+            !agrees_with_shorter(image, settings, row, text)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void preview_topic(const struct image *image, const struct policy_rule *rule,
+                          const struct policy_scan *scan, int64_t *items_left,
+                          const struct image_topic *stored, struct policy_topic *topic)
 {
     LOCAL_ARENA(scratch);
     struct alter_policies_response_preview *preview = scan->preview;
     struct arena *arena = scan->arena;
-    for (int32_t i = 0; rule->subject == POLICY_FACTOR && i < stored->partition_count; i++) {
+    for (int32_t i = 0; policy_rule_needs_factors(rule) && i < stored->partition_count; i++) {
         const struct image_partition *partition = stored->partitions[i];
         if (partition != NULL) {
             policy_topic_add_factor(topic, partition->replicas.count - partition->removing.count);
         }
         *items_left -= i % SCANNED_PARTITIONS_PER_ITEM == 0;
     }
-    const char *value = policy_rule_violation(rule, &(struct policy_topic){0}, topic, &scratch);
-    if (value != NULL && preview->violator_count++ < VIOLATORS_LISTED_MAX) {
+    const char *value =
+        policy_rule_violation(rule, image, &(struct policy_topic){0}, topic, &scratch);
+    if (value != NULL && !is_replaced(image, rule, topic->name) &&
+        preview->violator_count++ < VIOLATORS_LISTED_MAX) {
         if (preview->violators.count == 0) {
             ITEMS_RESERVE(arena, preview->violators, VIOLATORS_LISTED_MAX);
         }
@@ -53,7 +140,7 @@ bool policies_scan(const struct image *image, struct policy_rule *rule, struct p
         policy_amount amount = policy_rule_amount(rule, &topic);
         rule->used += MAX(amount, 0);
         if (scan->preview != NULL) {
-            preview_topic(rule, scan, items_left, stored, &topic);
+            preview_topic(image, rule, scan, items_left, stored, &topic);
         }
     }
     snprintf(scan->next, sizeof scan->next, "%s", next);
@@ -92,13 +179,7 @@ void policies_begin_request(struct controller *controller)
         /* A space sorts before all characters of topic names, so the rows are in the order of
          * prefixes. */
         FOR_EACH_ROW(row, controller->image, STORED_POLICIES, "") {
-            struct stored_text value;
-            char *name = arena_strdup(&all->arena, row->key);
-            const char *prefix = strsep(&name, " ");
-            if (stored_row_read(row, &all->arena, &value)) {
-                all->items[all->count++] = (struct policy_rule){
-                    prefix, name, .value = wire_str_dup(&all->arena, value.text)};
-            }
+            all->count += read_rule(row, &all->arena, &all->items[all->count]);
         }
         FOR_EACH_UNREADABLE_ROW(row, controller->image, STORED_POLICIES) {
             all->warning = arena_printf(&all->arena,
@@ -177,7 +258,7 @@ enum kafka_error policies_check(const struct controller *controller,
     LOCAL_ARENA(arena);
     const struct policy_rule *rule = NULL;
     while ((rule = next_rule_of(controller->policies, after->name, rule)) != NULL) {
-        const char *value = policy_rule_violation(rule, before, after, &arena);
+        const char *value = policy_rule_violation(rule, controller->image, before, after, &arena);
         policy_amount old = policy_rule_amount(rule, before);
         policy_amount amount = policy_rule_amount(rule, after);
         policy_amount total = rule->planned - MAX(old, 0) + amount;
@@ -186,7 +267,7 @@ enum kafka_error policies_check(const struct controller *controller,
         if (total > rule->planned && (long double)(old < 0 ? amount : total) > rule->max) {
             value = arena_printf(&arena, "%.0Lf", (long double)total);
         }
-        if (value != NULL) {
+        if (value != NULL && !is_replaced(controller->image, rule, after->name)) {
             return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
                             "the policy %s* requires %s to be %s (got %s with topic %s)",
                             rule->prefix, rule->name, rule->allowed, value, after->name);

@@ -28,6 +28,10 @@ struct policies {
     const char *warning;     /* about an invalid rule, or NULL */
 };
 
+/* Checks an image in which one rule has been set or deleted. Returns false, and sets `text`, if a
+ * rule that this affects contradicts one of a shorter prefix. */
+bool policies_agree(const struct image *image, const struct broker_settings *settings,
+                    const char *prefix, const char *name, struct err_text *text);
 /* Adds the topics to rule->used. Returns false if *items_left is used up first. */
 bool policies_scan(const struct image *image, struct policy_rule *rule, struct policy_scan *scan,
                    int64_t *items_left);

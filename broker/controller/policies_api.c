@@ -95,6 +95,29 @@ static bool read_requested_rule(struct policy_alteration *self, const struct con
     return false;
 }
 
+/* Returns false, and sets `text`, if the request would leave rules that contradict each other. */
+static bool check_agreement(const struct policy_alteration *self,
+                            const struct controller *controller, const struct api_call *call,
+                            struct err_text *text)
+{
+    const struct alter_policies_request *request = call->request;
+    struct image *changed = image_clone(controller->image);
+    for (int32_t i = 0; i < request->rules.count; i++) {
+        struct stored_text value = {request->rules.items[i].value};
+        stored_table_apply(
+            changed, wire_str(stored_table_defs[STORED_POLICIES].resource), self->keys[i],
+            value.text.size < 0 ? NULL
+                                : stored_row_encode(STORED_POLICIES, self->keys[i], &value,
+                                                    STORED_FORMAT_VERSIONED, call->arena));
+    }
+    bool agrees = ARRAY_ALL(rule, request->rules.items, request->rules.count,
+                            policies_agree(changed, controller->config.settings,
+                                           wire_str_dup(call->arena, rule->prefix),
+                                           wire_str_dup(call->arena, rule->name), text));
+    image_free(changed);
+    return agrees;
+}
+
 static void write_rules(const struct policy_alteration *self, struct controller *controller,
                         struct api_call *call, struct record_list *records)
 {
@@ -164,5 +187,9 @@ void alter_policies_handle(struct controller *controller, struct api_call *call,
         task_count_items(controller,
                          POLICY_PARSE_ITEMS + controller_slice_items(controller) - items_left);
     }
-    write_rules(self, controller, call, records);
+    if (check_agreement(self, controller, call, &self->text)) {
+        write_rules(self, controller, call, records);
+    } else {
+        task_reject(call, KAFKA_INVALID_REQUEST, arena_strdup(call->arena, self->text.text));
+    }
 }

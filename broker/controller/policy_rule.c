@@ -2,10 +2,13 @@
 
 #include <math.h>
 
+#include "broker/metadata/backups.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/regex/regex.h"
 
 #define EXCEPT_MARK "not:"
+#define HOLD_CONFIG "deleted.topic.retention.ms"
 
 /* A word or, if that is NULL, a number. A long double holds every int64_t exactly. */
 struct policy_value {
@@ -13,11 +16,14 @@ struct policy_value {
     long double number;
 };
 
+static const struct policy_value TRUE_VALUE = {.word = "true"};
+
 static const struct setting_def subject_defs[] = {
     [POLICY_NAME] = {"name", SETTING_STRING, .unit = ""},
     [POLICY_PARTITIONS] = {"partitions", SETTING_INT, NULL, 1, INT32_MAX, .unit = ""},
     [POLICY_FACTOR] = {"replication.factor", SETTING_INT, NULL, 1, INT16_MAX, .unit = ""},
-    [POLICY_MANUAL] = {"manual.assignment", SETTING_STRING, .choices = "false", .unit = ""},
+    [POLICY_MANUAL] = {"manual.assignment", SETTING_STRING, .choices = "false|true", .unit = ""},
+    [POLICY_EXCEPTION] = {POLICY_EXCEPTION_NAME, SETTING_STRING, .choices = "true", .unit = ""},
     [POLICY_TOTAL_TOPICS] = {"total.topics", SETTING_LONG, NULL, 0, INT64_MAX, .unit = ""},
     [POLICY_TOTAL_PARTITIONS] = {"total.partitions", SETTING_LONG, NULL, 0, INT64_MAX, .unit = ""},
     [POLICY_TOTAL_BYTES] = {"total.retention.bytes", SETTING_LONG, NULL, 0, INT64_MAX, .unit = ""},
@@ -81,7 +87,10 @@ static bool read_effective(const struct policy_rule *rule, const struct policy_t
     }
     text = rule->subject == POLICY_TOTAL_BYTES ? rule->default_bytes
                                                : topic_setting_default(rule->settings, key);
-    return text != NULL && setting_parse(def, text, out, NULL) == ERR_NONE;
+    /* Topics ignore a default that is valid only for the broker setting. */
+    return (text != NULL && setting_parse(def, text, out, NULL) == ERR_NONE) ||
+           (def->default_text != NULL &&
+            setting_parse(def, def->default_text, out, NULL) == ERR_NONE);
 }
 
 static const struct special_config *find_special(const char *name)
@@ -133,30 +142,115 @@ static struct policy_values take_values(const struct setting_def *def, struct se
     return values;
 }
 
-static struct policy_values read_values(const struct policy_rule *rule,
-                                        const struct policy_topic *topic, struct arena *arena)
+/* The default of the cluster's setting depends on the release that created the cluster. */
+static int64_t cluster_hold_ms(const struct policy_rule *rule, const struct image *image)
 {
-    struct policy_values values = {0};
+    const char *text = topic_setting_default(rule->settings, HOLD_CONFIG);
+    return text != NULL ? strtoll(text, NULL, 10) : held_topic_default_retention_ms(image);
+}
+
+static struct policy_values read_config(const struct policy_rule *rule, const struct image *image,
+                                        const struct policy_topic *topic, const char *name,
+                                        struct arena *arena)
+{
     struct setting_value parsed;
-    if (topic->partition_count == 0) {
-        return values;
+    const char *key = name;
+    if (ends_with(name, "segment.bytes")) {
+        key =
+            read_effective(rule, topic, "internal.segment.bytes", &parsed) ? NULL : "segment.bytes";
     }
-    if (rule->subject != POLICY_CONFIG) {
-        bool is_factor = rule->subject == POLICY_FACTOR;
-        ITEMS_NEW(arena, values, 2);
-        values.items[0].number = is_factor ? topic->min_factor : topic->partition_count;
-        values.items[1].number = is_factor ? topic->max_factor : topic->partition_count;
-        return values;
-    }
-    if (strcmp(rule->name, "segment.bytes") != 0 ||
-        !read_effective(rule, topic, "internal.segment.bytes", &parsed)) {
-        for (const char *key = rule->name; key != NULL; key = find_source(key, &parsed)) {
-            if (!read_effective(rule, topic, key, &parsed)) {
-                return values;
-            }
+    for (; key != NULL; key = find_source(key, &parsed)) {
+        if (!read_effective(rule, topic, key, &parsed)) {
+            bool is_hold = strcmp(key, HOLD_CONFIG) == 0;
+            ASSERT(is_hold || strcmp(key, "remote.backup.history.ms") == 0);
+            parsed =
+                (struct setting_value){.number = is_hold ? cluster_hold_ms(rule, image)
+                                                         : backups_history_ms(image, NULL, -1)};
         }
     }
-    return take_values(rule->def, &parsed, arena);
+    return take_values(settings_table_find(rule->settings->topic_table, name), &parsed, arena);
+}
+
+bool policy_rule_needs_factors(const struct policy_rule *rule)
+{
+    return rule->subject == POLICY_FACTOR || strcmp(rule->name, "min.insync.replicas") == 0;
+}
+
+/* Returns the value to which a broker lowers the config, or infinity. */
+static long double read_cap(const struct policy_rule *rule, const struct image *image,
+                            const struct policy_topic *topic, struct arena *arena)
+{
+    if (strcmp(rule->name, HOLD_CONFIG) == 0) {
+        return (long double)cluster_hold_ms(rule, image);
+    }
+    if (strcmp(rule->name, "segment.jitter.ms") == 0) {
+        return read_config(rule, image, topic, "segment.ms", arena).items[0].number;
+    }
+    if (strcmp(rule->name, "segment.ms") == 0 &&
+        values_contain(read_config(rule, image, topic, "cleanup.policy", arena),
+                       (struct policy_value){.word = "compact"})) {
+        return read_config(rule, image, topic, "max.compaction.lag.ms", arena).items[0].number;
+    }
+    return policy_rule_needs_factors(rule) && topic->min_factor > 0 ? topic->min_factor : HUGE_VALL;
+}
+
+static struct policy_values pair_of(long double first, long double second, struct arena *arena)
+{
+    struct policy_value pair[] = {{.number = first}, {.number = second}};
+    return (struct policy_values){arena_dup(arena, pair, sizeof pair), 2};
+}
+
+static struct policy_values read_values(const struct policy_rule *rule, const struct image *image,
+                                        const struct policy_topic *topic, struct arena *arena)
+{
+    if (topic->partition_count == 0 || rule->subject == POLICY_EXCEPTION) {
+        return (struct policy_values){0};
+    }
+    if (rule->subject != POLICY_CONFIG) {
+        return rule->subject == POLICY_FACTOR
+                   ? pair_of(topic->min_factor, topic->max_factor, arena)
+                   : pair_of(topic->partition_count, topic->partition_count, arena);
+    }
+    struct policy_values values = read_config(rule, image, topic, rule->name, arena);
+    long double cap = read_cap(rule, image, topic, arena);
+    /* The uncapped value must comply too, because the cap can rise without a check. */
+    return cap < values.items[0].number ? pair_of(values.items[0].number, cap, arena) : values;
+}
+
+static bool allows_value(const struct policy_rule *rule, struct policy_value value)
+{
+    return rule->form == POLICY_RANGE
+               ? value.number >= rule->min && value.number <= rule->max
+               : values_contain(rule->listed, value) == (rule->form == POLICY_ONLY);
+}
+
+/* A range of one number lists that number. */
+static bool lists_allowed_values(const struct policy_rule *rule)
+{
+    return rule->form == POLICY_ONLY || (rule->form == POLICY_RANGE && rule->min >= rule->max);
+}
+
+bool policy_rule_contradicts(const struct policy_rule *rule, const struct policy_rule *outer)
+{
+    if (rule->subject == POLICY_NAME || rule->subject >= POLICY_EXCEPTION) {
+        return false;
+    }
+    if (rule->subject == POLICY_MANUAL) {
+        return allows_value(rule, TRUE_VALUE) && !allows_value(outer, TRUE_VALUE);
+    }
+    if (lists_allowed_values(rule)) {
+        return !ARRAY_ALL(value, rule->listed.items, rule->listed.count,
+                          allows_value(outer, *value));
+    }
+    if (lists_allowed_values(outer)) {
+        return !ARRAY_ANY(value, outer->listed.items, outer->listed.count,
+                          allows_value(rule, *value));
+    }
+    if (rule->def->type == SETTING_BOOL) { /* Each rule forbids one of the two values. */
+        return allows_value(rule, TRUE_VALUE) != allows_value(outer, TRUE_VALUE);
+    }
+    return rule->form == POLICY_RANGE && outer->form == POLICY_RANGE &&
+           (rule->min > outer->max || rule->max < outer->min);
 }
 
 static const char *format_policy_value(struct policy_value value, struct arena *arena)
@@ -181,7 +275,8 @@ policy_amount policy_rule_amount(const struct policy_rule *rule, const struct po
                : -1;
 }
 
-const char *policy_rule_violation(const struct policy_rule *rule, const struct policy_topic *before,
+const char *policy_rule_violation(const struct policy_rule *rule, const struct image *image,
+                                  const struct policy_topic *before,
                                   const struct policy_topic *after, struct arena *arena)
 {
     if (rule->subject == POLICY_NAME) {
@@ -191,15 +286,15 @@ const char *policy_rule_violation(const struct policy_rule *rule, const struct p
                    : "no match";
     }
     if (rule->subject == POLICY_MANUAL) {
-        return after->is_manual ? "a manual assignment" : NULL;
+        return after->is_manual && !allows_value(rule, TRUE_VALUE) ? "a manual assignment" : NULL;
     }
     if (rule->subject >= POLICY_TOTAL_TOPICS) {
         bool is_old = policy_rule_amount(rule, before) < 0 &&
                       after->partition_count <= before->partition_count;
         return policy_rule_amount(rule, after) < 0 && !is_old ? "unlimited retention.bytes" : NULL;
     }
-    struct policy_values old = read_values(rule, before, arena);
-    struct policy_values values = read_values(rule, after, arena);
+    struct policy_values old = read_values(rule, image, before, arena);
+    struct policy_values values = read_values(rule, image, after, arena);
     long double min = rule->min;
     long double max = rule->max;
     FOR_EACH_ITEM(value, old) {
@@ -207,9 +302,8 @@ const char *policy_rule_violation(const struct policy_rule *rule, const struct p
         max = MAX(max, value->number);
     }
     FOR_EACH_ITEM(value, values) {
-        bool is_allowed = rule->form == POLICY_RANGE
-                              ? value->number >= min && value->number <= max
-                              : values_contain(rule->listed, *value) == (rule->form == POLICY_ONLY);
+        bool is_allowed = rule->form == POLICY_RANGE ? value->number >= min && value->number <= max
+                                                     : allows_value(rule, *value);
         if (!is_allowed && !values_contain(old, *value)) {
             return format_policy_value(*value, arena);
         }
@@ -290,11 +384,12 @@ bool policy_rule_parse(struct policy_rule *rule, const struct broker_settings *s
     rule->def = at < 0 ? settings_table_find(settings->topic_table, rule->name) : &subject_defs[at];
     rule->default_bytes = arena_strdup(arena, topic_setting_default(settings, "retention.bytes"));
     if (rule->def == NULL) {
-        return ERR_FAIL(text, false,
-                        "unknown rule %.100s; expected a topic config, name, partitions, "
-                        "replication.factor, manual.assignment, total.topics, total.partitions or "
-                        "total.retention.bytes",
-                        rule->name);
+        return ERR_FAIL(
+            text, false,
+            "unknown rule %.100s; expected a topic config, exception, name, partitions, "
+            "replication.factor, manual.assignment, total.topics, total.partitions or "
+            "total.retention.bytes",
+            rule->name);
     }
     if (rule->def->type == SETTING_LIST && rule->def->choices == NULL) {
         return ERR_FAIL(text, false, "%s cannot have a rule, because reassignments set it",

@@ -27,12 +27,15 @@ void policy_topic_add_factor(struct policy_topic *topic, int32_t factor);
 /* Returns true for the topics that brokers need for themselves. */
 bool policy_topic_is_exempt(const char *name);
 
+#define POLICY_EXCEPTION_NAME "exception"
+
 enum policy_subject {
     POLICY_CONFIG,
     POLICY_NAME,
     POLICY_PARTITIONS,
     POLICY_FACTOR,
     POLICY_MANUAL,
+    POLICY_EXCEPTION,    /* The prefix's other rules replace those of shorter prefixes. */
     POLICY_TOTAL_TOPICS, /* The totals come last. */
     POLICY_TOTAL_PARTITIONS,
     POLICY_TOTAL_BYTES
@@ -72,7 +75,13 @@ bool policy_rule_parse(struct policy_rule *rule, const struct broker_settings *s
 void policy_rule_free(struct policy_rule *rule); /* May be repeated. */
 /* Returns the value of `after` that the rule forbids, or NULL. A value that is no worse than that
  * of `before` passes. For a total, this finds only an unlimited retention.bytes. */
-const char *policy_rule_violation(const struct policy_rule *rule, const struct policy_topic *before,
+const char *policy_rule_violation(const struct policy_rule *rule, const struct image *image,
+                                  const struct policy_topic *before,
                                   const struct policy_topic *after, struct arena *arena);
 /* Returns what the topic adds to a total: 0 for any other rule, and -1 if it is unlimited. */
 policy_amount policy_rule_amount(const struct policy_rule *rule, const struct policy_topic *topic);
+/* Returns true if the verdict depends on the topic's replication factors. */
+bool policy_rule_needs_factors(const struct policy_rule *rule);
+/* Compares two rules of one name. Returns true if `rule` lists an allowed value that `outer`
+ * forbids, or if no value satisfies both. Patterns and totals never contradict each other. */
+bool policy_rule_contradicts(const struct policy_rule *rule, const struct policy_rule *outer);

@@ -42,10 +42,11 @@ static int end_of_group(const struct admin_request *r, int first)
     return end;
 }
 
-/* A request has the rows of one step and, for quotas and policies, of one entity or prefix. */
+/* A request has the rows of one step and, for quotas, of one entity. Policies share a request
+ * because they constrain each other. */
 static bool may_share_request(const struct apply_row *a, const struct apply_row *b)
 {
-    bool shares = a->step == b->step && str_equal(a->entry.prefix, b->entry.prefix);
+    bool shares = a->step == b->step;
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         shares = shares && str_equal(a->entry.entity[i], b->entry.entity[i]);
     }
@@ -82,7 +83,11 @@ static void report_error(struct admin_request *r, int from, int to, struct resou
     for (int i = from; i < to; i++) {
         const struct apply_row *row = row_at(r, i);
         const char *key = row->topic != NULL ? row->change.key : row->entry.quota;
-        if (key != NULL && strlen(key) > longest && strstr(message, key) != NULL) {
+        bool is_other_policy = row->step == APPLY_POLICIES &&
+                               strstr(message, TEXT_FORMAT("policy %s*", row->entry.prefix)) !=
+                                   strstr(message, "policy ");
+        if (key != NULL && !is_other_policy && strlen(key) > longest &&
+            strstr(message, key) != NULL) {
             blamed = i;
             longest = strlen(key);
         }

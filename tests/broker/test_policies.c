@@ -204,6 +204,104 @@ static void test_config_values(void **state)
     PASSES(alter("case00", DELETE, "retention.ms", NULL));
 }
 
+/* A rule that allows one value and a rule that forbids it must disagree about a topic without
+ * configs. Both pass if the controller does not know the effective value. */
+static void test_every_config_has_an_effective_value(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    PASSES(create("plain", 1));
+    const struct broker_settings *settings = active()->config.settings;
+    for (size_t i = 0; i < settings_table_count(settings->topic_table); i++) {
+        const struct setting_def *def = settings_table_at(settings->topic_table, i);
+        const char *value =
+            def->default_text != NULL && def->default_text[0] != '-' ? def->default_text : "1";
+        if (!ends_with(def->name, ".throttled.replicas") &&
+            preview("p", def->name, value)->violator_count ==
+                preview("p", def->name, arena_printf(&arena, "not:%s", value))->violator_count) {
+            fail_msg("rules do not apply to the default of %s", def->name);
+        }
+    }
+    /* The defaults of a new cluster, from deleted-topics.md and backup.md. */
+    assert_int_equal(preview("p", "deleted.topic.retention.ms", "86400000")->violator_count, 0);
+    assert_int_equal(preview("p", "remote.backup.history.ms", "604800000")->violator_count, 0);
+    PASSES(rule("a", "deleted.topic.retention.ms", "0"));
+    REFUSED(create("a", 1));
+    PASSES(create_with("a", 1, "deleted.topic.retention.ms", "0"));
+    REFUSED(alter("a", DELETE, "deleted.topic.retention.ms", NULL));
+}
+
+static void test_capped_values(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    PASSES(rule("h", "deleted.topic.retention.ms", "90000000.."));
+    REFUSED(create_with("h", 1, "deleted.topic.retention.ms", "90000000"));
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "90000000");
+    PASSES(create("h", 1));
+
+    PASSES(create_with("m1", 1, "min.insync.replicas", "2"));
+    assert_int_equal(preview("m", "min.insync.replicas", "2..")->violator_count, 1);
+    PASSES(rule("m", "min.insync.replicas", "2.."));
+    REFUSED(create_with("m2", 1, "min.insync.replicas", "2"));
+
+    PASSES(rule("s", "segment.ms", "60000.."));
+    PASSES(create_with("s", 1, "max.compaction.lag.ms", "10"));
+    REFUSED(alter("s", SET, "cleanup.policy", "compact"));
+
+    PASSES(rule("j", "segment.jitter.ms", "100.."));
+    PASSES(create_with("j", 1, "segment.jitter.ms", "100"));
+    REFUSED(alter("j", SET, "segment.ms", "99"));
+}
+
+static void test_exceptions(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    PASSES(rule("", "cleanup.policy", "delete"));
+    PASSES(rule("", "partitions", "..2"));
+    PASSES(rule("", "total.topics", "2"));
+    PASSES(rule("app-", "exception", "true"));
+    REFUSED(create_with("app-log", 1, "cleanup.policy", "compact"));
+    PASSES(rule("app-", "cleanup.policy", "compact,delete"));
+    PASSES(rule("app-", "total.topics", "9"));
+    PASSES(rule("app-x", "cleanup.policy", "compact"));
+    REFUSED(create("app-x", 1));
+    REFUSED(create_with("app", 1, "cleanup.policy", "compact"));
+    REFUSED(create_with("app-log", 3, "cleanup.policy", "compact"));
+    PASSES(create_with("app-log", 1, "cleanup.policy", "compact"));
+    PASSES(create_with("app-", 1, "cleanup.policy", "compact"));
+    REFUSED(create("app-third", 1));
+    assert_int_equal(preview("", "cleanup.policy", "delete")->violator_count, 0);
+    assert_int_equal(rule("app-", "exception", NULL), KAFKA_INVALID_REQUEST);
+    assert_int_equal(rule("app-", "cleanup.policy", NULL), KAFKA_INVALID_REQUEST);
+    assert_non_null(strstr(message, "give app-x* the rule exception=true"));
+}
+
+static void test_contradictions(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *key, *outer, *agrees, *contradicts;
+    } cases[] = {
+        {"partitions", "2..4", "4..", "5.."},
+        {"retention.ms", "..20", "10..", "-1"},
+        {"retention.bytes", "not:-1", "5..", "-1"},
+        {"flush.messages", "1,5", "5..9", "2..4"},
+        {"cleanup.policy", "delete", "not:compact", "compact,delete"},
+        {"unclean.leader.election.enable", "not:true", "false", "not:false"},
+        {"manual.assignment", "false", "false", "true"},
+    };
+    start(ONE_BROKER);
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        PASSES(rule("ab", c->key, c->contradicts));
+        assert_int_equal(rule("", c->key, c->outer), KAFKA_INVALID_REQUEST);
+        PASSES(rule("ab", c->key, c->agrees));
+        PASSES(rule("", c->key, c->outer));
+        assert_int_equal(rule("ab", c->key, c->contradicts), KAFKA_INVALID_REQUEST);
+    }
+}
+
 static void test_invalid_rules(void **state)
 {
     (void)state;
@@ -217,7 +315,8 @@ static void test_invalid_rules(void **state)
                                            {"a", "total.topics", "-1"},
                                            {"a", "total.topics", "1..2"},
                                            {"a", "cleanup.policy", "not:x"},
-                                           {"a", "manual.assignment", "true"},
+                                           {"a", "manual.assignment", "maybe"},
+                                           {"a", "exception", "false"},
                                            {"a", "local.retention.ms", "..-2"},
                                            {"a", "leader.replication.throttled.replicas", "*"}};
     start(ONE_BROKER);
@@ -504,6 +603,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_config_values, stop),
+        cmocka_unit_test_teardown(test_every_config_has_an_effective_value, stop),
+        cmocka_unit_test_teardown(test_capped_values, stop),
+        cmocka_unit_test_teardown(test_exceptions, stop),
+        cmocka_unit_test_teardown(test_contradictions, stop),
         cmocka_unit_test_teardown(test_invalid_rules, stop),
         cmocka_unit_test_teardown(test_creation, stop),
         cmocka_unit_test_teardown(test_violators_may_improve, stop),

@@ -84,6 +84,28 @@ class RestoreSettings(unittest.TestCase):
         self.assertEqual(sorted(row['allowed'] for row in new.rows('policy list')), ['1', '9'])
         self.assertNotIn('retention.ms', new.run(RESTORE + '--as copy --dry-run'))
 
+    def test_exceptions_are_exported_and_restored(self):
+        old = self.start('old/')
+        old.run('policy set team. cleanup.policy=delete retention.ms=1h..30d')
+        streams = 'policy set team.app- cleanup.policy=compact,delete retention.ms=1h..'
+        self.assertIn('exception=true', old.run(streams, 1))
+        old.run(streams + ' exception=true')
+        rules = old.rows('policy list')
+        with tempfile.NamedTemporaryFile('w') as file:
+            print(old.attempt('cluster export').stdout, file=file, flush=True)
+            old.run('policy delete team.app-')
+            old.run('cluster apply ' + file.name)
+        self.assertEqual(old.rows('policy list'), rules)
+        self.fill(old, TARGET)
+        old.close()
+        new = self.start('new/')
+        new.run(RESTORE + '--policies')
+        self.assertEqual(new.rows('policy list'), rules)
+        # Kafka Streams 4.4.0 gives its internal topics these configs.
+        new.run('topic create team.app-counts-changelog 1 1 cleanup.policy=compact')
+        new.run('topic create team.app-counts-repartition 1 1 retention.ms=-1')
+        new.run('topic create team.table 1 1 cleanup.policy=compact', 1)
+
     def test_blocks_and_new_access(self):
         old = self.start('old/', *AUTHORIZER)
         for line in ('acl allow carol read topic:ledger', "acl allow bob read 'topic:*'", 'acl deny bob all topic:ledger',
@@ -93,6 +115,9 @@ class RestoreSettings(unittest.TestCase):
         self.assertEqual(grants(old.run(RESTORE + '--as rehearsal --dry-run')), ['Read to User:bob', 'Write to User:dave'])
         old.run('topic delete empty --confirm empty')
         self.assertIn('by the current ACLs: User:bob\n', old.run('topic undelete empty --dry-run'))
+        old.run('acl allow erin read topic:public')
+        self.assertIn('grants Read to User:erin.', old.run('topic undelete empty --as public --dry-run'))
+        old.run('acl delete erin')
         old.close()
 
         new = self.start('new/', *AUTHORIZER, 'allow.everyone.if.no.acl.found=true')
@@ -110,6 +135,8 @@ class RestoreSettings(unittest.TestCase):
         self.fill(cluster, TARGET)
         for source, name in ('ledger', 'visible'), ('ledger', 'secret'), ('empty', 'derived'):
             cluster.run('backup restore %s --as %s --no-groups --no-wait' % (source, name))
+        for topic in 'ledger', 'empty':
+            cluster.run('topic delete %s --confirm %s' % (topic, topic))
         cluster.run('acl deny ANONYMOUS all topic:secret topic:empty')
         with Conn(cluster.brokers[0].address) as conn:
             def names():
@@ -117,3 +144,4 @@ class RestoreSettings(unittest.TestCase):
             self.assertEqual(len(names()), 3)
             cluster.run('acl allow ANONYMOUS describe,clusteraction cluster --confirm cluster')
             self.assertEqual(names(), {b'visible'})
+        self.assertEqual([row['topic'] for row in cluster.rows('topic list-deleted')], ['ledger'])

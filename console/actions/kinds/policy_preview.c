@@ -73,7 +73,7 @@ void policy_preview_query(struct action_query *q, const struct model *m, struct 
         ITEMS_RESERVE(&q->arena, body->rules, RULES_PER_PREVIEW);
         for (; i < rules.count && body->rules.count < RULES_PER_PREVIEW; i++) {
             struct security_entry e = rules.items[i];
-            if (e.kind == SECURITY_POLICY && e.value != NULL) {
+            if (e.kind == SECURITY_POLICY && e.quota != NULL) {
                 security_copy_entry(&q->arena, &e);
                 body->rules.items[body->rules.count++] = (struct alter_policies_request_rule){
                     wire_str(e.prefix), wire_str(e.quota), wire_str(e.value)};

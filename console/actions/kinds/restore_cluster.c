@@ -175,10 +175,10 @@ void restore_cluster_format_row(const struct action_row *row, char out[TEXT_MAX]
     }
 }
 
-/* Defaults share a request because they constrain each other. */
+/* Defaults, and the rules of policies, share a request because they constrain each other. */
 static bool shares_request(const struct action_row *first, const struct action_row *row)
 {
-    static const char *const kinds[] = {DEFAULT_ROW, "acl "};
+    static const char *const kinds[] = {DEFAULT_ROW, "acl ", "policy "};
     return ARRAY_ANY(kind, kinds, ARRAY_LENGTH(kinds),
                      starts_with(first->topic, *kind) && starts_with(row->topic, *kind));
 }
