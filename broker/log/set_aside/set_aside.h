@@ -6,8 +6,10 @@
  * until the current callback of the event loop returns. */
 #pragma once
 
+#include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/prelude.h"
+#include "common/base/uuid.h"
 #include "common/wire/set_aside.h"
 
 struct log;
