@@ -225,6 +225,12 @@ static const struct api_row rows[] = {
      {CLUSTER(DESCRIBE)}},
     {WIRE_PURGE_BACKUP, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_DESCRIBE_SET_ASIDE, API_BROKER, API_SERIAL, api_describe_set_aside,
+     {CLUSTER(DESCRIBE), IN_HANDLER}},
+    {WIRE_READ_SET_ASIDE, API_BROKER, API_SERIAL, api_read_set_aside,
+     {CLUSTER(ALTER), WHOLE(READ, TOPIC, "topic")}},
+    {WIRE_PURGE_SET_ASIDE, API_BROKER, API_SERIAL, api_purge_set_aside,
+     {CLUSTER(ALTER, .audit = true)}},
 };
 /* clang-format on */
 

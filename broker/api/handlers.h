@@ -152,6 +152,9 @@ bool api_reject_invalid_cordon(struct request *request);
 bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *dir);
 void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
+void api_describe_set_aside(struct request *request);
+void api_read_set_aside(struct request *request);
+void api_purge_set_aside(struct request *request);
 void api_describe_statistics(struct request *request);
 #define API_NO_OBJECT_STORE_MESSAGE                                                                \
     "the broker has no object store; set remote.log.storage.system.enable and rsm.config.*"

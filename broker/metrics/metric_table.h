@@ -259,6 +259,18 @@
     X(METRIC_DAMAGED_RANGE_BYTES, "barnabas_damaged_range_bytes", "gauge",                         \
       "topic, partition, state, first_offset, last_offset",                                        \
       "The size of a damaged range. At most 100 ranges of each state are reported.")               \
+    X(METRIC_SET_ASIDE_ITEMS, "barnabas_set_aside_items", "gauge", "path, kind",                   \
+      "Items that are set aside, such as held and stray replicas.")                                \
+    X(METRIC_SET_ASIDE_BYTES, "barnabas_set_aside_bytes", "gauge", "path, kind",                   \
+      "The size of those items.")                                                                  \
+    X(METRIC_SET_ASIDE_UNEXPLAINED, "barnabas_set_aside_unexplained_items", "gauge", "path",       \
+      "Items that the metadata cannot explain, which may be the last copy.")                       \
+    X(METRIC_SET_ASIDE_UNEXPLAINED_BYTES, "barnabas_set_aside_unexplained_bytes", "gauge", "path", \
+      "The size of the unexplained items.")                                                        \
+    X(METRIC_SET_ASIDE_ERASED, "barnabas_set_aside_erased_items_total", "counter", "path",         \
+      "Items that have expired, or were reclaimed or purged.")                                     \
+    X(METRIC_SET_ASIDE_ERASED_BYTES, "barnabas_set_aside_erased_bytes_total", "counter", "path",   \
+      "The size of the erased items.")                                                             \
     X(METRIC_DAMAGE_FOUND, "barnabas_damage_found_total", "counter", "path",                       \
       "Damaged ranges that were found in a log directory.")                                        \
     X(METRIC_DAMAGE_REPAIRED, "barnabas_damage_repaired_total", "counter", "path",                 \

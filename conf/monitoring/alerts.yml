@@ -93,6 +93,14 @@ groups:
           summary: "{{ $labels.instance }} elected a leader that may lack acknowledged records."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
 
+      - alert: BarnabasUnexplainedData
+        expr: barnabas_set_aside_unexplained_items > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
+
       - alert: BarnabasReplicaConflict
         expr: barnabas_conflicting_replicas > 0
         labels: {severity: critical}

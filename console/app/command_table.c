@@ -26,6 +26,7 @@ static const struct command_noun nouns[] = {
     {"healing", "the replicas that the cluster moves by itself, and its proposals"},
     {"topic", "create, change and delete topics; read and write records"},
     {"partition", "leaders, replicas and damaged data"},
+    {"set-aside", "held and stray replicas, and discarded records"},
     {"backup", "what the object store can restore, and restoring it"},
     {"group", "consumer, share and streams groups, their lag and offsets"},
     {"client", "producers and consumers, and their traffic"},
@@ -266,6 +267,19 @@ static const struct command commands[] = {
      "give up the records of a damaged range that cannot be repaired; OFFSET is any offset in it",
      .action = &action_skip_damage, .confirm = "TOPIC-PARTITION",
      .example = "orders 0 1200 --dry-run"},
+
+    {"set-aside list", "[TOPIC]", "list the data that brokers keep apart from their live replicas",
+     .view = &view_set_aside},
+    {"set-aside consume", "ID [topic=NAME] [broker=ID]",
+     "print an item's records; aborted ones, and those whose outcome is not in the item, are "
+     "marked. Exits with 1 if part of it was not read",
+     .run = print_item_records_run, .options = "limit committed no-decode " PROTO_OPTIONS,
+     .formats = "csv raw", .example = "5f0c21ab --format json"},
+    {"set-aside purge", "ID|topic=NAME|broker=ID...",
+     "erase these items, or all those of a topic or broker, and wait until they are gone",
+     .action = &action_set_aside_purge,
+     .confirm = "TOPIC, or cluster for several, if it may be the last copy",
+     .example = "topic=orders broker=3 --dry-run"},
 
     {"backup status", "", "show what a disaster would lose of each topic, and the restores",
      .view = &view_backups},

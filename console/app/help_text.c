@@ -147,8 +147,7 @@ static void print_options_help(FILE *to)
 /* This page must fit a terminal of 24 lines together with the shell's prompt. */
 static void print_program_help(FILE *to)
 {
-    fprintf(to, "Usage: barnabas [OPTIONS]            open the console (? for help, q to quit)\n"
-                "       barnabas NOUN VERB [OPTIONS]  inspect or change a Kafka cluster\n");
+    fprintf(to, "Usage: barnabas NOUN VERB [OPTIONS], or barnabas [OPTIONS] to open the console\n");
     for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
         fprintf(to, "  %-13s%s\n", n->name, n->summary);
     }

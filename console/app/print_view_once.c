@@ -9,6 +9,7 @@
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/poll_priorities.h"
 #include "console/app/recording_playback.h"
+#include "console/app/set_aside_consume.h"
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/identify_contexts.h"
@@ -40,7 +41,8 @@ void print_view_table(struct view *v, FILE *out)
         fprintf(out, "%s\n", TEXT_SAFE(head.lines[i].text));
     }
     table_print(&v->table, out);
-    for (size_t i = 0; v->ops->details != NULL && i <= v->table.shown_count; i++) {
+    for (size_t i = 0;
+         v->ops->details != NULL && v->ops->detail_rows == 0 && i <= v->table.shown_count; i++) {
         head =
             view_details_of(v, i < v->table.shown_count ? &v->table.rows[v->table.shown[i]] : NULL);
         for (int k = 0; k < head.count; k++) {
@@ -559,6 +561,32 @@ int print_view_run(const struct options *options)
                     (parts >> MODEL_CONNECT & 1) != 0;
     int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
     report_gaps(&gaps);
+    model_unref(m);
+    return status;
+}
+
+int print_item_records_run(const struct options *o)
+{
+    LOCAL_ARENA(arena);
+    struct set_aside_filter filter;
+    struct err_text error = {"expected the id of one item; see `barnabas set-aside list`"};
+    if (!set_aside_filter_parse(&filter, o->words, o->word_count, &arena, &error) ||
+        filter.id_count != 1) {
+        PRINT_ERROR("%s", TEXT_SAFE(error.text));
+        return 2;
+    }
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_SET_ASIDE};
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES];
+    if (poll_snapshot_once(o, &scope, NULL, &m, why) != 0) {
+        return 2;
+    }
+    const struct set_aside_entry *item =
+        m != NULL ? set_aside_filter_find(&filter, m, filter.ids[0], &error) : NULL;
+    if (item == NULL) {
+        PRINT_ERROR("%s", TEXT_SAFE(m != NULL ? error.text : why));
+    }
+    int status = item != NULL ? set_aside_consume(o, item) : 3;
     model_unref(m);
     return status;
 }

@@ -1,5 +1,5 @@
-/* Polls configs and log directories. In a large cluster they are requested less often than
- * metadata and offsets. */
+/* Polls configs, log directories and set-aside items. In a large cluster they are requested less
+ * often than metadata and offsets. */
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
@@ -7,6 +7,7 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/set_aside.h"
 #include "console/model/clock.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
@@ -278,6 +279,92 @@ void poll_request_log_dirs(struct poll *p)
             r->topics.count = -1; /* A null array requests all entries. */
             r->include_integrity = true;
             poll_call_send(c, 1);
+        }
+    }
+}
+
+enum { SET_ASIDE_MAX_PAGES = 10, SET_ASIDE_EVERY_POLLS = 15 };
+
+static void request_set_aside(struct poll *p, int32_t broker, struct wire_str cursor);
+
+/* Returns NULL if the broker has left the cluster. */
+static struct set_aside_report *report_of(const struct call *c)
+{
+    struct model_broker *b = model_find_broker(c->poll->draft, c->broker);
+    if (b != NULL && b->set_aside == NULL) {
+        b->set_aside = arena_alloc(&c->poll->draft->arena, sizeof *b->set_aside);
+    }
+    return b != NULL ? b->set_aside : NULL;
+}
+
+/* The tallies stay, so that a failure does not clear a warning. */
+static void fail_report(const struct call *c, const char *error)
+{
+    struct set_aside_report *r = report_of(c);
+    if (r != NULL) {
+        *r = (struct set_aside_report){.unexplained = r->unexplained,
+                                       .kept = r->kept,
+                                       .requested_ms = c->sent_ms,
+                                       .error = arena_strdup(&c->poll->draft->arena, error)};
+    }
+    /* Each broker's report has its own error. */
+    apply_part_status(c->poll->draft, MODEL_SET_ASIDE, c->api->name, KAFKA_NONE, clock_ms());
+}
+
+static void on_set_aside_failed(struct call *c, enum err error)
+{
+    fail_report(c, error == ERR_UNSUPPORTED
+                       ? "lacks this feature, as Apache Kafka and Barnabas 0.10.0 do"
+                       : "did not answer DescribeSetAside");
+}
+
+/* A page that arrives after its stage is not continued; the next poll starts again. */
+static void on_set_aside(struct call *c, const void *response)
+{
+    const struct describe_set_aside_request *request = c->request;
+    const struct describe_set_aside_response *page = response;
+    struct set_aside_report *r = report_of(c);
+    if (r == NULL || page->error_code != KAFKA_NONE) {
+        fail_report(
+            c, TEXT_FORMAT("refused DescribeSetAside: %s", kafka_error_name(page->error_code)));
+        return;
+    }
+    apply_part_status(c->poll->draft, MODEL_SET_ASIDE, c->api->name, KAFKA_NONE, clock_ms());
+    if (request->cursor.size == 0) {
+        *r = (struct set_aside_report){.requested_ms = c->sent_ms, .is_measured = true};
+    }
+    apply_set_aside_page(&c->poll->draft->arena, c->broker, r, page);
+    if (!r->is_truncated || r->page_count == SET_ASIDE_MAX_PAGES) {
+        r->is_listed = !request->totals_only;
+    } else if (poll_call_is_current(c)) {
+        poll_extend_stage(c->poll);
+        request_set_aside(c->poll, c->broker, page->next_cursor);
+    }
+}
+
+static void request_set_aside(struct poll *p, int32_t broker, struct wire_str cursor)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_DESCRIBE_SET_ASIDE, MODEL_SET_ASIDE, on_set_aside);
+    struct describe_set_aside_request *request = c->request;
+    request->totals_only = !poll_part_in_scope(p, MODEL_SET_ASIDE);
+    request->cursor = wire_str(wire_str_dup(&c->arena, cursor));
+    c->optional = true;
+    c->failed = on_set_aside_failed;
+    poll_call_send(c, 0);
+}
+
+void poll_request_set_aside(struct poll *p)
+{
+    bool checks_health = (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS;
+    FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
+        const struct set_aside_report *r = set_aside_report_of(b);
+        bool is_due = p->round % SET_ASIDE_EVERY_POLLS == 0 || p->on_demand ||
+                      r->unexplained.count > 0 || (!r->is_measured && r->error == NULL);
+        if ((poll_part_in_scope(p, MODEL_SET_ASIDE) ||
+             (is_due && checks_health && b->reports_statistics)) &&
+            poll_can_call(p, b->id)) {
+            request_set_aside(p, b->id, wire_str(""));
         }
     }
 }

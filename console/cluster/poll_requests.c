@@ -87,6 +87,7 @@ static void begin_leaders(struct poll *p)
     }
     poll_request_from_controller(p);
     poll_request_security(p);
+    poll_request_set_aside(p);
     poll_select_partitions(p);
     poll_request_log_ends(p, true);
     if ((poll_part_in_scope(p, MODEL_OFFSETS) || p->scope.restart_safety) &&

@@ -565,7 +565,7 @@ static bool has_room(const struct call *c)
 enum {
     LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
                            1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING |
-                           1u << MODEL_RESTORES
+                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE
 };
 
 static void transmit_call(struct call *c);

@@ -223,6 +223,8 @@ void poll_free_probes(struct poll *p);
 struct admin_client *poll_route_call(struct call *c, struct client_request *request);
 bool poll_should_repeat(struct call *c, const struct client_result *result);
 struct client_result poll_review_result(struct call *c, const struct client_result *result);
+/* Requests the set-aside items if the scope has them, and otherwise their totals now and then. */
+void poll_request_set_aside(struct poll *p);
 /* See poll_security.c. */
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);

@@ -113,7 +113,7 @@ extern struct field_table backlog_fields, backup_fields, catalog_partition_field
     security_entry_fields, security_fields, setting_fields, setting_list_fields, subtopology_fields,
     task_fields, tiering_fields, token_fields, topic_fields, topology_topic_fields,
     transaction_fields, transaction_list_fields, transaction_partition_fields, user_fields,
-    voter_fields;
+    voter_fields, set_aside_entry_fields;
 
 /* Returns a shared struct in which every field has its initial value. Event-loop thread only. */
 const void *fields_initial(struct field_table *t);

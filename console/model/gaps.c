@@ -4,6 +4,7 @@
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
 #include "console/model/security.h"
+#include "console/model/set_aside_report.h"
 
 struct search {
     const struct model *m;
@@ -191,6 +192,16 @@ static void check_clients(struct search *s)
     }
 }
 
+static void check_set_aside(struct search *s)
+{
+    FOR_EACH(b, s->m->brokers, s->m->broker_count) {
+        const char *gap = set_aside_report_gap(s->m, b);
+        if (gap != NULL) {
+            add_gap(s, GAP_INCOMPLETE, "broker %d %s", (int)b->id, gap);
+        }
+    }
+}
+
 struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
 {
     struct search s = {.m = m, .scope = scope};
@@ -209,6 +220,9 @@ struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
     }
     if ((scope->parts & 1u << MODEL_TRANSACTIONS) != 0) {
         check_transactions(&s);
+    }
+    if ((scope->parts & 1u << MODEL_SET_ASIDE) != 0) {
+        check_set_aside(&s);
     }
     if ((scope->needs & NEEDS_CLIENTS) != 0) {
         check_clients(&s);

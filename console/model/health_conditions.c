@@ -8,6 +8,7 @@
 #include "console/model/group_causes.h"
 #include "console/model/healing.h"
 #include "console/model/security.h"
+#include "console/model/set_aside_report.h"
 #include "console/model/transactions.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
@@ -411,6 +412,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                             .unfiltered = true,
                             .count = count_doubted_clocks,
                             .describe = describe_doubted_clocks},
+    [MODEL_REASON_UNEXPLAINED] = {.name = "unexplained",
+                                  .severity = MODEL_HEALTH_WARNING,
+                                  .what = "set-aside items unexplained",
+                                  .cause = "they may be the last copy of their records",
+                                  .advice = "see the reasons with: barnabas set-aside list",
+                                  .view = "set-aside",
+                                  .count = set_aside_count_unexplained,
+                                  .describe = set_aside_describe_cause},
     [MODEL_REASON_CONNECT_UNAVAILABLE] = {.name = "",
                                           .severity = MODEL_HEALTH_WARNING,
                                           .what = "Connect clusters unavailable",
@@ -502,6 +511,15 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                   .advice = "see: barnabas partition list-reassignments",
                                   .view = "reassignments",
                                   .of_partition = model_is_reassigning},
+    [MODEL_REASON_SET_ASIDE] = {.name = "",
+                                .severity = MODEL_HEALTH_OK,
+                                .what = "items set aside",
+                                .cause = "brokers keep stray replicas or discarded records",
+                                .advice = "see: barnabas set-aside list",
+                                .view = "set-aside",
+                                .unfiltered = true,
+                                .count = set_aside_count_kept,
+                                .describe = set_aside_describe_cause},
     [MODEL_REASON_UNREAD] =
         {.name = "", .severity = MODEL_HEALTH_UNKNOWN, .what = "", .cause = "", .advice = ""},
 };

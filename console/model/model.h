@@ -90,7 +90,8 @@ enum model_part_id {
     MODEL_HEALING,
     MODEL_RESTORES,
     MODEL_POLICIES,
-    MODEL_CONNECT, /* What the open view needs from Kafka Connect. */
+    MODEL_CONNECT,   /* What the open view needs from Kafka Connect. */
+    MODEL_SET_ASIDE, /* The list of set-aside items. */
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -130,6 +131,7 @@ enum model_reason_id {
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     MODEL_REASON_CLOCK,        /* The wall clocks of nodes are in doubt. */
+    MODEL_REASON_UNEXPLAINED,  /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_CONNECT_UNAVAILABLE,
     MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -142,6 +144,7 @@ enum model_reason_id {
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
+    MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT
 };
@@ -217,8 +220,9 @@ struct model_broker {
     int64_t usable_bytes;     /* Free disk space. */
     struct model_dir *dirs;   /* Log directories, in response order. */
     int dir_count;
-    int64_t dirs_read_ms;         /* When the directories and all sizes were read, or 0. */
-    struct broker_status *status; /* May be NULL. Read it with broker_status_of(). */
+    int64_t dirs_read_ms;               /* When the directories and all sizes were read, or 0. */
+    struct broker_status *status;       /* May be NULL. Read it with broker_status_of(). */
+    struct set_aside_report *set_aside; /* Likewise, with set_aside_report_of(). */
 };
 
 /* A follower is considered unresponsive if the console's last reading of its log end offset is this

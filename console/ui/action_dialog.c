@@ -6,6 +6,7 @@
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 #include "console/model/damage.h"
+#include "console/model/set_aside_report.h"
 #include "console/model/dir_contents.h"
 #include "console/model/healing.h"
 #include "console/term/column.h"
@@ -291,6 +292,9 @@ static void prompt_delete(struct ui *ui)
     LOCAL_ARENA(arena);
     if (security_is_view(v->id)) {
         size = snprintf(command, sizeof command, "%s", security_row_delete_command(&arena, v, row));
+    } else if (v->id == VIEW_SET_ASIDE) {
+        const struct set_aside_entry *item = row->item;
+        size = snprintf(command, sizeof command, "set-aside purge %s", item->id);
     } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
         size = snprintf(command, sizeof command, "broker unregister %d", (int)row->id.number);
     } else {

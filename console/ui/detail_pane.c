@@ -185,6 +185,13 @@ static int draw_lines(const struct view *v, const struct row *row, struct screen
 static int draw_details(const struct view *v, const struct row *row, struct screen *s,
                         struct area body)
 {
+    if (v->ops->detail_rows > 0) {
+        if (row == NULL || body.rows < v->ops->detail_rows + MIN_TABLE_ROWS) {
+            return 0;
+        }
+        draw_lines(v, row, s, bottom_rows(body, v->ops->detail_rows));
+        return v->ops->detail_rows;
+    }
     int rows = MAX(body.rows - MAX((int)v->table.row_count, 1) - 2, body.rows / 2);
     int used = row == NULL ? 0 : draw_lines(v, row, s, fitted_rows(body, rows, rows - rows / 3));
     draw_lines(v, NULL, s, bottom_rows(body, rows - used));

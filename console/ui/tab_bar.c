@@ -41,6 +41,7 @@ static int active_tab(const struct ui *ui)
                                  : id == VIEW_WHAT_IF     ? VIEW_BROKERS
                                  : id == VIEW_HEALING     ? VIEW_REASSIGNMENTS
                                  : id == VIEW_BACKUPS     ? VIEW_TOPICS
+                                 : id == VIEW_SET_ASIDE   ? VIEW_LOG_DIRS
                                  : id == VIEW_DAMAGE      ? VIEW_LOG_DIRS
                                                           : id)) {
                 return i;

@@ -11,6 +11,10 @@
 #include "common/wire/messages/describe_acls.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/describe_set_aside.h"
+#include "common/wire/messages/purge_set_aside.h"
+#include "common/wire/messages/read_set_aside.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/skip_damage.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -132,6 +136,86 @@ static void test_skip_damage_needs_delete(void **state)
     create_acl(b, ACL_ALLOW, ACL_DELETE);
     assert_int_equal(skip_damage_as(b, "alice"),
                      KAFKA_OFFSET_OUT_OF_RANGE); /* Nothing is damaged. */
+    one_broker_free(b);
+}
+
+static void allow_on_cluster(struct raw_conn *admin, const char *principal, int8_t operation)
+{
+    struct create_acls_request_creation acl = {
+        ACL_CLUSTER,   ACL_CLUSTER_NAME, ACL_LITERAL, wire_str(principal),
+        wire_str("*"), operation,        ACL_ALLOW};
+    raw_conn_call(admin, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}}, &arena);
+    one_broker_run(admin->server, 100);
+}
+
+/* Lists one total on each page, and returns a text such as "t:2 u:1 ". */
+static const char *list_set_aside_totals(struct raw_conn *c)
+{
+    const char *text = "";
+    struct describe_set_aside_request request = {wire_str(""), true, wire_str(""), 1};
+    do {
+        struct describe_set_aside_response *page =
+            raw_conn_call(c, WIRE_DESCRIBE_SET_ASIDE, 0, &request, &arena);
+        assert_in_range(page->totals.count, 0, 1);
+        FOR_EACH_ITEM(total, page->totals) {
+            text = arena_printf(&arena, "%s%s:%d ", text, wire_str_dup(&arena, total->topic),
+                                (int)total->item_count);
+        }
+        request.cursor = page->next_cursor;
+    } while (request.cursor.size > 0);
+    return text;
+}
+
+/* Reads the first item of `topic`, and claims that it belongs to topic `claimed`. */
+static enum kafka_error read_set_aside(struct raw_conn *admin, struct raw_conn *c,
+                                       const char *topic, const char *claimed)
+{
+    struct describe_set_aside_response *listed =
+        raw_conn_call(admin, WIRE_DESCRIBE_SET_ASIDE, 0,
+                      &(struct describe_set_aside_request){.topic = wire_str(topic)}, &arena);
+    assert_true(listed->items.count > 0);
+    struct read_set_aside_request request = {wire_str(claimed), listed->items.items->log_dir,
+                                             listed->items.items->name, 0, 0};
+    struct read_set_aside_response *page =
+        raw_conn_call(c, WIRE_READ_SET_ASIDE, 0, &request, &arena);
+    return page->error_code;
+}
+
+/* The tenant that now has a topic's name must not read the records of its former owner. */
+static void test_set_aside_rights(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(4, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    struct raw_conn *admin = raw_conn_new(b);
+    struct raw_conn *alice = raw_conn_new_as(b, 9092, "alice");
+    struct wire_str names[] = {wire_str("tb"), wire_str("secret"), wire_str("ta"), wire_str("tb")};
+    FOR_EACH_MUTABLE(name, names, ARRAY_LENGTH(names)) {
+        raw_conn_create_topic(admin, name->data, NULL);
+        one_broker_run(b, 1000);
+        struct produce_request *produce = new_produce_request(&arena, 1, 1);
+        produce->topic_data.items->name = *name;
+        raw_conn_call(admin, WIRE_PRODUCE, 9, produce, &arena);
+        raw_conn_call(admin, WIRE_DELETE_TOPICS, 5,
+                      &(struct delete_topics_request){.topic_names = {name, 1}, .timeout_ms = 5000},
+                      &arena);
+        one_broker_run(b, 5000);
+    }
+    assert_string_equal(list_set_aside_totals(admin), "secret:1 ta:1 tb:2 ");
+    create_acl(b, ACL_ALLOW, ACL_ALL);
+    assert_string_equal(list_set_aside_totals(alice), "");
+    allow_on_cluster(admin, "User:alice", ACL_DESCRIBE);
+    assert_string_equal(list_set_aside_totals(alice), "ta:1 tb:2 ");
+    assert_int_equal(read_set_aside(admin, alice, "ta", "ta"), KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    struct purge_set_aside_response *purged =
+        raw_conn_call(alice, WIRE_PURGE_SET_ASIDE, 0, &(struct purge_set_aside_request){0}, &arena);
+    assert_int_equal(purged->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    allow_on_cluster(admin, "User:alice", ACL_ALTER);
+    assert_int_equal(read_set_aside(admin, alice, "ta", "ta"), KAFKA_NONE);
+    assert_int_equal(read_set_aside(admin, alice, "secret", "secret"),
+                     KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(read_set_aside(admin, alice, "secret", "ta"), KAFKA_RESOURCE_NOT_FOUND);
+    raw_conn_free(alice);
+    raw_conn_free(admin);
     one_broker_free(b);
 }
 
@@ -437,6 +521,7 @@ int main(void)
         cmocka_unit_test(test_every_api_declares_its_rule),
         cmocka_unit_test(test_no_rights),
         cmocka_unit_test(test_skip_damage_needs_delete),
+        cmocka_unit_test(test_set_aside_rights),
         cmocka_unit_test(test_dead_letter_topic_needs_write),
         cmocka_unit_test(test_allow_everyone_if_no_acl_found),
         cmocka_unit_test(test_fetch_sessions_and_delayed_fetches),

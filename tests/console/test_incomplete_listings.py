@@ -25,7 +25,7 @@ LISTINGS = OF_GROUP | ALL_GROUPS | SIZES | BROKER_CONFIGS | UNAFFECTED
 # The mock has no APIs or objects for these, or they do not read one cluster's state. Tests with real brokers cover them.
 OTHERS = {'cluster list', 'change list', 'change describe', 'subscription list', 'topic describe-schema', 'transaction describe',
           'user list', 'user list-blocked', 'schema list', 'schema describe', 'connector list', 'connector describe',
-          'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list-deleted'}
+          'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list-deleted', 'set-aside list'}
 FORMATS = 'table', 'json', 'csv'
 
 # Broker 1 alone has the topic "first". Broker 3 leads a partition of "orders", and coordinates no group.
@@ -74,7 +74,7 @@ class Listings(unittest.TestCase):
 
     def test_every_listing_is_in_the_table(self):
         manual = subprocess.check_output([BARNABAS, '--help=man'], text=True).replace('\\-', '-')
-        names = set(re.findall(r'^(?:\.B "?|\\fB)(?:\\&)?(\w+ (?:list|describe)[\w-]*)', manual, re.M))
+        names = set(re.findall(r'^(?:\.B "?|\\fB)(?:\\&)?([\w-]+ (?:list|describe)[\w-]*)', manual, re.M))
         self.assertEqual(names, {' '.join(listing.split()[:2]) for listing in LISTINGS} | OTHERS)
 
     @pytest.mark.slow

@@ -53,7 +53,7 @@ class UncleanElection(unittest.TestCase):
         loss = '0 records on live replicas, and any from offset 4937 on unavailable broker 4'
         preview = wait_for_preview('partition elect-unclean orders-0', 'orders-0  elect 3 ' + logs)
         self.assertIn('at risk    ' + loss, preview)
-        self.assertIn('lost permanently' if SOFTWARE.is_kafka else '.discarded', preview)
+        self.assertIn('lost permanently' if SOFTWARE.is_kafka else 'set-aside', preview)
         self.assertIn('broker 4 has no live replica', run('partition elect-unclean orders-0 4', 1))
         self.assertIn('--confirm orders-0', run('partition elect-unclean orders-0', 1))
         self.assertRegex(run('partition elect-unclean orders-0 --confirm orders-0'), 'broker 3 leads orders-0.\n.*1 of 1 online; lost: ' + loss)
@@ -70,6 +70,12 @@ class UncleanElection(unittest.TestCase):
         self.assertRegex(run('partition elect-unclean --confirm cluster'), r' (\S+) of \1 online; lost: 0 records on live replicas')
         self.assertEqual(count_records('bulk'), 4937)
         wait_for_preview('partition elect-unclean', 'Nothing to do')
+
+        if not SOFTWARE.is_kafka:
+            cluster.broker(4).start()
+            item, = cluster.until('discarded records', lambda: [row for row in cluster.console('set-aside list') or [] if row['topic'] == 'orders'])
+            self.assertEqual(cluster.command('set-aside', 'consume', item['id'], '--format', 'raw'), 'x\n' * 100)
+            run('set-aside purge %s --confirm orders' % item['id'])
 
 
 kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

@@ -320,6 +320,7 @@ ACTIONS = {
     **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
     'backup purge': Elsewhere('tests/integration/test_recovery_points.py'),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
+    'set-aside purge': Elsewhere('tests/console/test_set_aside.py'),
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
     'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
     'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),

@@ -41,6 +41,7 @@ FAULTS = {
     'ClockInDoubt': {'barnabas_clock_in_doubt': ('0+0', '1+0')},
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
     'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
+    'UnexplainedData': {'barnabas_set_aside_unexplained_items': ('0+0', '1+0')},
     'ReplicaConflict': {'barnabas_conflicting_replicas': ('0+0', '1+0')},
     'LeaderRecoveryStalled': {'barnabas_recovering_leaders': ('0+0', '1+0')},
     'ReplicationLinkDown': {'barnabas_replication_link_down{direction="inbound",peer="2"}': ('0+0', '1+0')},
@@ -275,6 +276,6 @@ class Prometheus(unittest.TestCase):
         runbook = read(ROOT + '/broker/docs/monitoring.md')
         self.assertEqual(re.findall(r'### Barnabas(\w+)', runbook), ALERT_NAMES)
         self.assertEqual(re.findall(r'monitoring.md#barnabas(\w+)', read(ALERTS)), [name.lower() for name in ALERT_NAMES])
-        for noun, verb in re.findall(r'`barnabas ([a-z]+) ([a-z-]+)', runbook):
+        for noun, verb in re.findall(r'`barnabas ([a-z-]+) ([a-z-]+)', runbook):
             usage = subprocess.run([BARNABAS, noun, '--help'], capture_output=True, text=True, check=True).stdout
             self.assertRegex(usage, r'(?m)^  (%s )?%s\s' % (noun, verb))

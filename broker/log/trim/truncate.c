@@ -426,7 +426,7 @@ static void report_set_aside(struct log *log, const struct truncate_task *t)
         log_report(
             log, LOGGER_WARN,
             "the discarded records of %s from offset %lld on are kept in %s/*" DISCARDED_SUFFIX
-            " for up to log.set.aside.retention.ms; read them with barnabasd dump-log",
+            " for up to log.set.aside.retention.ms; see `barnabas set-aside list`",
             log->name, from, log->path);
     }
 }

@@ -3,6 +3,7 @@
 #include "broker/env/trusted_clock.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
+#include "broker/log/set_aside/set_aside.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
 #include "broker/metrics/samples.h"
@@ -151,6 +152,21 @@ static void add_client_memory(const struct env *env, struct samples *out)
     }
 }
 
+static void add_set_aside(const struct log_dir *dir, struct samples *out)
+{
+    const struct set_aside_totals *totals = set_aside_totals(dir);
+    const struct labels *path = samples_label(out, NULL, "path", log_dir_path(dir));
+    for (enum set_aside_kind kind = 0; kind < SET_ASIDE_KINDS; kind++) {
+        const struct labels *labels = samples_label(out, path, "kind", set_aside_kind_name(kind));
+        samples_add(out, METRIC_SET_ASIDE_ITEMS, labels, totals->count[kind]);
+        samples_add(out, METRIC_SET_ASIDE_BYTES, labels, totals->bytes_of[kind]);
+    }
+    samples_add(out, METRIC_SET_ASIDE_UNEXPLAINED, path, totals->unexplained_count);
+    samples_add(out, METRIC_SET_ASIDE_UNEXPLAINED_BYTES, path, totals->unexplained_bytes);
+    samples_add(out, METRIC_SET_ASIDE_ERASED, path, totals->erased_count);
+    samples_add(out, METRIC_SET_ASIDE_ERASED_BYTES, path, totals->erased_bytes);
+}
+
 static void add_journal(const struct log_dir *dir, struct samples *out)
 {
     const struct labels *labels = samples_label(out, NULL, "path", log_dir_path(dir));
@@ -172,6 +188,7 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
             continue;
         }
         scrape_add_dir_integrity(out, broker->dirs[i]);
+        add_set_aside(broker->dirs[i], out);
         add_journal(broker->dirs[i], out);
         const struct labels *labels =
             samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));

@@ -127,6 +127,9 @@ extern const struct action_ops action_reset_file;
 extern const struct action_ops action_reset;
 extern const struct action_ops action_create_share_group;
 
+/* set_aside_purge.c */
+extern const struct action_ops action_set_aside_purge;
+
 /* skip_damage.c */
 extern const struct action_ops action_skip_damage;
 

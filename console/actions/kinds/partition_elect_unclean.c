@@ -407,8 +407,8 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
         describe_loss(plan, action_add_detail(plan, "at risk"));
         text_add(plan->notice, "If possible, start the last in-sync replica instead. %s",
                  survey->plain_brokers == 0
-                     ? "A replica keeps the records that it gives up in .discarded files for "
-                       "up to " SET_ASIDE_CONFIG "."
+                     ? "A replica keeps the records that it gives up for up to " SET_ASIDE_CONFIG
+                       "; see `barnabas set-aside list`."
                      : "Records that the new leader lacks will be lost permanently.");
         text_add(plan->confirm_name, "%s", name[0] != '\0' ? name : "cluster");
     }

@@ -6,6 +6,7 @@
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
+#include "console/model/set_aside_report.h"
 
 struct latency {
     int64_t mean_us;
@@ -158,6 +159,55 @@ struct field_table dir_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct set_aside_entry
+GETTER(get_item_kind, set_aside_kind_name(it->kind))
+GETTER(get_item_state, set_aside_state_name(it->state))
+GETTER(get_item_left, it->expires_ms < 0 ? MODEL_NONE : MAX(it->expires_ms - model_now_ms(m), 0))
+struct field_table set_aside_entry_fields = TABLE(
+    {0, AT(id), FIELD_NAME, OUTPUT("id", TEXT, "id", "Names the item in other commands")},
+    {0, AT(topic), FIELD_NAME, OUTPUT("topic", TEXT, "topic", "The topic; empty for a journal")},
+    {0, AT(topic_id), FIELD_BYTES, JSON("topic_id", UUID, "Its id")},
+    {0, AT(partition), FIELD_NUMBER, OUTPUT("partition", ID, "partition", "The partition")},
+    {0, AT(broker), FIELD_NUMBER, OUTPUT("broker", ID, "broker", "The broker")},
+    {0, AT(log_dir), FIELD_NAME, JSON("directory", TEXT, "The log directory")},
+    {0, AT(name), FIELD_NAME, JSON("name", TEXT, "The path below that directory")},
+    {0, AT(kind), FIELD_NUMBER, .get = get_item_kind, OUTPUT("kind", TEXT, "kind",
+        "`held`, `unassigned`, `stray`, `discarded`, `skipped` or `journal`")},
+    {0, AT(state), FIELD_NUMBER, .get = get_item_state, OUTPUT("state", TEXT, "state",
+        "`unchecked`, `kept`, `reclaimable`, `unexplained` or `erasing`")},
+    {0, AT(owner), FIELD_NAME, OUTPUT("owner", TEXT, "owner",
+        "The deleting principal or the policy's prefix; may be empty")},
+    {0, AT(reason), FIELD_NAME, OUTPUT("reason", TEXT, "reason", "Why the broker keeps the item")},
+    {0, AT(size_bytes), FIELD_NUMBER, OUTPUT("size_bytes", BYTES, "size", "Its size")},
+    {0, AT(since_ms), FIELD_NUMBER, JSON("since_ms", TIME, "When it was set aside")},
+    {0, AT(expires_ms), FIELD_NUMBER, JSON("expires_ms", TIME, "Its expiry, if it has one")},
+    {DERIVED(get_item_left), COLUMN("left_ms", DURATION, "expires")},
+);
+#undef OWNER
+
+#define OWNER struct set_aside_tally
+static struct field_table tally_fields = TABLE(
+    {1, AT(count), FIELD_BOUNDED, .max = INT32_MAX},
+    {2, AT(bytes), FIELD_NUMBER},
+    {3, AT(topic), FIELD_TEXT, TOPIC},
+);
+#undef OWNER
+
+#define OWNER struct set_aside_report
+static struct field_table set_aside_report_fields = TABLE(
+    {1, AT(unexplained), FIELD_STRUCT, .of = &tally_fields},
+    {2, AT(kept), FIELD_STRUCT, .of = &tally_fields},
+    {0, LIST(items, item_count), .of = &set_aside_entry_fields},
+    {0, AT(requested_ms), FIELD_TIME},
+    {0, AT(page_count), FIELD_NUMBER},
+    {0, AT(is_listed), FIELD_FLAG},
+    {0, AT(is_truncated), FIELD_FLAG},
+    {0, AT(is_measured), FIELD_FLAG},
+    {0, AT(offline_dirs), FIELD_NUMBER},
+    {0, AT(error), FIELD_TEXT},
+);
+#undef OWNER
+
 static struct field_table pause_fields = OPAQUE(struct broker_pauses);
 
 #define OWNER struct slowness
@@ -297,6 +347,7 @@ struct field_table broker_fields = TABLE(
     {12, LIST(dirs, dir_count), .of = &dir_fields},
     {13, AT(dirs_read_ms), FIELD_TIME},
     {14, AT(status), FIELD_OPTIONAL, .of = &broker_status_fields},
+    {20, AT(set_aside), FIELD_OPTIONAL, .of = &set_aside_report_fields},
     {0, AT(leaderless), FIELD_NUMBER},
     {0, AT(leader_roles), FIELD_NUMBER},
     {0, AT(stop), FIELD_STRUCT, .of = &impact_fields},

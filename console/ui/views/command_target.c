@@ -55,13 +55,23 @@ bool command_target_parse(struct command_target *out, const struct command *c,
            command_parse_broker(words[0], &to->broker, text);
 }
 
+/* Set-aside items can outlive their topic. */
+static bool topic_exists(const struct view_target *target, const struct model *m,
+                         struct err_text *text)
+{
+    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
+    if (target->topic != NULL && target->id != VIEW_SET_ASIDE && (t == NULL || t->error != NULL)) {
+        return ERR_FAIL(text, false, "topic %.249s: %s", target->topic,
+                        t == NULL ? "not found" : t->error);
+    }
+    return true;
+}
+
 bool command_target_exists(const struct view_target *target, const struct model *m,
                            struct err_text *text)
 {
-    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
-    if (target->topic != NULL && (t == NULL || t->error != NULL)) {
-        return ERR_FAIL(text, false, "topic %.249s: %s", target->topic,
-                        t == NULL ? "not found" : t->error);
+    if (!topic_exists(target, m, text)) {
+        return false;
     }
     /* A group may have configs before its first member joins. */
     if (target->group != NULL && target->id != VIEW_CONFIGS &&

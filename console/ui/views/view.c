@@ -125,6 +125,7 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
         [MODEL_RESTORES] = "DescribeRestores (DESCRIBE on the cluster)",
+        [MODEL_SET_ASIDE] = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
         [MODEL_CONNECT] = "GET requests to the REST API of Kafka Connect",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
@@ -335,20 +336,6 @@ struct view_head view_details_of(const struct view *v, const struct row *row)
         h.lines[0].text[0] = (char)toupper((unsigned char)h.lines[0].text[0]);
     }
     return h;
-}
-
-char *view_head_line(struct view_head *h, enum style style)
-{
-    ASSERT(h->count < VIEW_MAX_HEAD_LINES);
-    h->lines[h->count].style = style;
-    return h->lines[h->count++].text;
-}
-
-void view_head_text(struct view_head *h, enum style style, const char *text)
-{
-    if (text != NULL && text[0] != '\0') {
-        HEAD_LINE(h, style, "%s", text);
-    }
 }
 
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)

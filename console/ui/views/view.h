@@ -65,6 +65,7 @@
     X(VIEW_CONNECTOR_PLUGINS, view_connector_plugins) \
     X(VIEW_FEATURES, view_features) \
     X(VIEW_HEALING, view_healing) \
+    X(VIEW_SET_ASIDE, view_set_aside) \
     X(VIEW_BACKUPS, view_backups) \
     X(VIEW_HELP, view_help)
 
@@ -227,6 +228,7 @@ struct view_ops {
     void (*head)(const struct view *v, struct view_head *h);
     /* Adds a title and lines about a row or, if that is NULL, about the whole view. May be NULL. */
     void (*details)(const struct view *v, const struct row *row, struct view_head *h);
+    int detail_rows; /* If set, only the screen shows details: those of a row, in this height. */
     /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
     /* Appends the command with which the reassign key opens the prompt, or returns false if the row
