@@ -157,7 +157,8 @@ static void add_set_aside(const struct log_dir *dir, struct samples *out)
     const struct set_aside_totals *totals = set_aside_totals(dir);
     const struct labels *path = samples_label(out, NULL, "path", log_dir_path(dir));
     for (enum set_aside_kind kind = 0; kind < SET_ASIDE_KINDS; kind++) {
-        const struct labels *labels = samples_label(out, path, "kind", set_aside_kind_name(kind));
+        const struct labels *labels =
+            samples_label(out, path, "kind", set_aside_kind_name((int)kind));
         samples_add(out, METRIC_SET_ASIDE_ITEMS, labels, totals->count[kind]);
         samples_add(out, METRIC_SET_ASIDE_BYTES, labels, totals->bytes_of[kind]);
     }

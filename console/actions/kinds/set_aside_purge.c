@@ -70,7 +70,7 @@ static void add_row(struct action_plan *plan, const struct set_aside_report *r,
     struct action_row *row = action_resource_row(
         plan, item->id,
         TEXT_FORMAT("%s on broker %d, %s, %s, %s", name, (int)item->broker,
-                    set_aside_kind_name(item->kind), set_aside_state_name(item->state),
+                    set_aside_kind_name((int)item->kind), set_aside_state_name((int)item->state),
                     TEXT_SIZE(item->size_bytes)),
         NULL);
     row->data = arena_dup(&plan->arena, &purged, sizeof purged);

@@ -160,8 +160,8 @@ struct field_table dir_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct set_aside_entry
-GETTER(get_item_kind, set_aside_kind_name(it->kind))
-GETTER(get_item_state, set_aside_state_name(it->state))
+GETTER(get_item_kind, set_aside_kind_name((int)it->kind))
+GETTER(get_item_state, set_aside_state_name((int)it->state))
 GETTER(get_item_left, it->expires_ms < 0 ? MODEL_NONE : MAX(it->expires_ms - model_now_ms(m), 0))
 struct field_table set_aside_entry_fields = TABLE(
     {0, AT(id), FIELD_NAME, OUTPUT("id", TEXT, "id", "Names the item in other commands")},

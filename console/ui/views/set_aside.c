@@ -49,7 +49,7 @@ static void head(const struct view *v, struct view_head *h)
 static void details(UNUSED const struct view *v, const struct row *row, struct view_head *h)
 {
     const struct set_aside_entry *item = row->item;
-    HEAD_LINE(h, STYLE_NORMAL, "%s item %s%s%s", set_aside_kind_name(item->kind), item->id,
+    HEAD_LINE(h, STYLE_NORMAL, "%s item %s%s%s", set_aside_kind_name((int)item->kind), item->id,
               item->owner[0] != '\0' ? " of " : "", item->owner);
     HEAD_LINE(h, STYLE_NORMAL, "%s", item->reason);
     HEAD_LINE(h, STYLE_DIM, "read it in a shell: barnabas set-aside consume %s", item->id);
