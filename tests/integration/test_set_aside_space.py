@@ -19,16 +19,18 @@ class SetAsideSpace(Disk, unittest.TestCase):
         cluster = TenantCluster(1, 'log.dirs=' + self.data, 'log.journal.bytes=1048576')
         self.addCleanup(cluster.close)
         cluster.start().grant_rights()
+        batch = record_batch_builder.batch(1, 500000)
         for tenant, batches in [('bob', 0)] + [('alice', 24)] * 8:
             user, topic = cluster.user(tenant), tenant + '-orders'
             cluster.create_topic(topic, 1)
             user.append(topic)
             for _ in range(batches):
-                self.assertEqual(user.produce(topic, {0: record_batch_builder.batch(1, 500000)})[0][0], 0)
+                self.assertEqual(user.produce(topic, {0: batch})[0][0], 0)
             self.assertEqual(user.delete_topic(topic), 0)
         self.assertEqual(len(list(Path(self.data).glob('bob-orders-0.held*/*.log'))), 1)
         wait_for('the audit line', lambda: 'owned by User:alice: its disk space is needed' in cluster.broker(1).log())
 
+    @pytest.mark.slow
     def test_a_broker_that_was_drained_while_down_erases_its_strays(self):
         cluster = Cluster(3, 'log.segment.delete.delay.ms=0')
         self.addCleanup(cluster.close)

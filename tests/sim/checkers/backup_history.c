@@ -544,9 +544,11 @@ void backup_history_on_object(struct simulation *run, const struct sim_node *nod
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {
         char id[UUID_TEXT_BYTES];
         const char *at = strstr(key, uuid_format(&topic->id, id));
-        if (at != NULL && (is_deleted || strstr(key, BACKUP_FOLDER) != NULL) &&
-            !exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic))) {
-            poll_topic(run, topic);
+        if (at == NULL || (!is_deleted && strstr(key, BACKUP_FOLDER) == NULL)) {
+            continue;
+        }
+        poll_topic(run, topic); /* The final check may come before the next periodic poll. */
+        if (!exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic))) {
             check_description(run, topic, at[UUID_TEXT_BYTES] - '0');
         }
     }
