@@ -342,12 +342,17 @@ static void on_set_aside(struct call *c, const void *response)
     }
 }
 
+static bool needs_items(const struct poll *p)
+{
+    return poll_part_in_scope(p, MODEL_SET_ASIDE) || p->usage_round == p->round;
+}
+
 static void request_set_aside(struct poll *p, int32_t broker, struct wire_str cursor)
 {
     struct call *c =
         poll_call_new(p, broker, WIRE_DESCRIBE_SET_ASIDE, MODEL_SET_ASIDE, on_set_aside);
     struct describe_set_aside_request *request = c->request;
-    request->totals_only = !poll_part_in_scope(p, MODEL_SET_ASIDE);
+    request->totals_only = !needs_items(p);
     request->cursor = wire_str(wire_str_dup(&c->arena, cursor));
     c->optional = true;
     c->failed = on_set_aside_failed;
@@ -361,8 +366,7 @@ void poll_request_set_aside(struct poll *p)
         const struct set_aside_report *r = set_aside_report_of(b);
         bool is_due = p->round % SET_ASIDE_EVERY_POLLS == 0 || p->on_demand ||
                       r->unexplained.count > 0 || (!r->is_measured && r->error == NULL);
-        if ((poll_part_in_scope(p, MODEL_SET_ASIDE) ||
-             (is_due && checks_health && b->reports_statistics)) &&
+        if ((needs_items(p) || (is_due && checks_health && b->reports_statistics)) &&
             poll_can_call(p, b->id)) {
             request_set_aside(p, b->id, wire_str(""));
         }

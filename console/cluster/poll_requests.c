@@ -6,6 +6,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
+#include "console/model/policy_usage.h"
 
 /* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
  * controller. */
@@ -87,7 +88,6 @@ static void begin_leaders(struct poll *p)
     }
     poll_request_from_controller(p);
     poll_request_security(p);
-    poll_request_set_aside(p);
     poll_select_partitions(p);
     poll_request_log_ends(p, true);
     if ((poll_part_in_scope(p, MODEL_OFFSETS) || p->scope.restart_safety) &&
@@ -126,8 +126,12 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         poll_request_log_ends(p, false);
         poll_request_groups(p);
         poll_request_tiering(p);
+        poll_request_set_aside(p); /* The policies decide whether the items are needed. */
         break;
     case STAGE_WATERMARKS:
+        if (p->usage_round == p->round) {
+            policy_usage_measure(p->draft);
+        }
         poll_request_watermarks(p);
         break;
     case STAGE_BACKLOGS:

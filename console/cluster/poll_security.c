@@ -13,6 +13,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tokens.h"
 #include "console/model/clock.h"
+#include "console/model/policy_usage.h"
 #include "console/model/security_syntax.h"
 
 enum { PROBE_EVERY_MS = 30000 };
@@ -127,6 +128,46 @@ static void on_policies_failed(struct call *c, enum err error)
     }
 }
 
+/* Lists the prefixes whose disk space the later stages measure. Until then, the old values stay. */
+static void on_policy_limits(struct call *c, const void *response)
+{
+    const struct describe_policies_response *r = response;
+    struct model *m = c->poll->draft;
+    struct policy_usage *usages = arena_array(&m->arena, (size_t)r->rules.count, sizeof *usages);
+    int count = 0;
+    FOR_EACH_ITEM(rule, r->rules) { /* They are sorted by prefix. */
+        if (count == 0 || !wire_str_is(rule->prefix, usages[count - 1].prefix)) {
+            usages[count] = policy_usage_of(m, wire_str_dup(&m->arena, rule->prefix));
+            usages[count++].limit_bytes = MODEL_NONE;
+        }
+        bool is_limit = wire_str_is(rule->name, "total.retention.bytes") && rule->used >= 0;
+        if (is_limit) {
+            usages[count - 1].limit_bytes = strtoll(wire_str_dup(&c->arena, rule->value), NULL, 10);
+        }
+        if ((is_limit || poll_part_in_scope(c->poll, MODEL_POLICIES)) &&
+            poll_part_in_scope(c->poll, MODEL_LOG_DIRS) && poll_call_is_current(c)) {
+            c->poll->usage_round = c->round;
+        }
+    }
+    m->security.usages = usages;
+    m->security.usage_count = count;
+}
+
+/* The health needs the totals only now and then. */
+static void request_policy_limits(struct poll *p)
+{
+    enum { EVERY_POLLS = 15 };
+    if ((p->round % EVERY_POLLS == 1 || p->on_demand) && !poll_part_in_scope(p, MODEL_POLICIES) &&
+        (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS &&
+        ARRAY_ANY(b, p->draft->brokers, p->draft->broker_count, b->reports_statistics)) {
+        struct call *c =
+            poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_POLICIES, MODEL_POLICIES, on_policy_limits);
+        c->optional = true;
+        c->destination = p->forwarder;
+        poll_call_send(c, 0);
+    }
+}
+
 static void on_policies(struct call *c, const void *response)
 {
     const struct describe_policies_response *r = response;
@@ -143,6 +184,7 @@ static void on_policies(struct call *c, const void *response)
                                                  .used = rule->used < 0 ? MODEL_NONE : rule->used});
         }
         security_sort(&m->security.entries[SECURITY_POLICY]);
+        on_policy_limits(c, response);
     }
 }
 
@@ -190,6 +232,7 @@ void poll_request_security(struct poll *p)
                     {WIRE_DESCRIBE_POLICIES, 0, &all_policies, on_policies},
                     {WIRE_DESCRIBE_DELEGATION_TOKEN, 1, &tokens_request_all, on_tokens}};
     struct model_security *s = &p->draft->security;
+    request_policy_limits(p);
     for (int kind = 0; kind <= SECURITY_KINDS; kind++) {
         const struct listing *l = &listings[kind];
         bool has_entries = kind < SECURITY_KINDS;

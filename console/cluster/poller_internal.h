@@ -131,6 +131,7 @@ struct poll {
     uint64_t metadata_round; /* The last poll that received Metadata. */
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
+    uint64_t usage_round;    /* The last poll that measured the disk space of the policies. */
     uint64_t log_dirs_round; /* The last poll that requested the sizes of all replicas. */
     uint64_t settings_read_ms;
     uint64_t probed_ms; /* When expiring certificates were last read again. */

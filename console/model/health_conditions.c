@@ -7,6 +7,7 @@
 #include "console/model/damage.h"
 #include "console/model/group_causes.h"
 #include "console/model/healing.h"
+#include "console/model/policy_usage.h"
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/transactions.h"
@@ -181,6 +182,30 @@ static void describe_interrupted(const struct model *m, struct model_cause *out)
 {
     text_add(out->what, "%s", m->interrupted);
     text_format(out->remedy, "%s", m->interrupted_advice);
+}
+
+static bool is_over_limit(struct policy_usage usage)
+{
+    return model_known(usage.limit_bytes) && usage.disk_bytes > usage.limit_bytes;
+}
+
+static int64_t count_exceeded_policies(const struct model *m)
+{
+    return ARRAY_SUM(int64_t, usage, m->security.usages, m->security.usage_count,
+                     is_over_limit(*usage));
+}
+
+static void describe_exceeded_policies(const struct model *m, struct model_cause *out)
+{
+    text_add(out->what, "topics use more disk space than their policy's total");
+    FOR_EACH(usage, m->security.usages, m->security.usage_count) {
+        if (is_over_limit(*usage)) {
+            text_add(out->symptoms, "%s%s* has %s of %s per replica, including %s set aside",
+                     out->symptoms[0] != '\0' ? "; " : "", TEXT_SAFE(usage->prefix),
+                     TEXT_SIZE(usage->disk_bytes), TEXT_SIZE(usage->limit_bytes),
+                     TEXT_SIZE(usage->set_aside_bytes));
+        }
+    }
 }
 
 static const struct health_condition table[MODEL_REASON_COUNT] = {
@@ -420,6 +445,17 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                   .view = "set-aside",
                                   .count = set_aside_count_unexplained,
                                   .describe = set_aside_describe_cause},
+    [MODEL_REASON_OVER_POLICY] = {.name = "",
+                                  .severity = MODEL_HEALTH_WARNING,
+                                  .what = "policies over their totals",
+                                  .cause =
+                                      "active segments and set-aside data add to retention.bytes",
+                                  .advice = "purge deleted topics, lower segment.bytes, or raise "
+                                            "total.retention.bytes; see: barnabas policy list",
+                                  .view = "policies",
+                                  .unfiltered = true,
+                                  .count = count_exceeded_policies,
+                                  .describe = describe_exceeded_policies},
     [MODEL_REASON_CONNECT_UNAVAILABLE] = {.name = "",
                                           .severity = MODEL_HEALTH_WARNING,
                                           .what = "Connect clusters unavailable",

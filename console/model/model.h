@@ -132,6 +132,7 @@ enum model_reason_id {
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     MODEL_REASON_CLOCK,        /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_UNEXPLAINED,  /* Set-aside items may be the last copy of their records. */
+    MODEL_REASON_OVER_POLICY,  /* Topics use more disk space than their policy's total. */
     MODEL_REASON_CONNECT_UNAVAILABLE,
     MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -565,6 +566,8 @@ struct model_security {
     int certificate_count;
     struct model_token *tokens; /* Those that the console's user may see. */
     int token_count;
+    struct policy_usage *usages; /* One for each prefix, sorted; see policy_usage.h. */
+    int usage_count;
 };
 
 /* Unless MODEL_TRANSACTIONS has been read, this holds only the transactions found in partitions. */

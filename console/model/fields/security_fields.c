@@ -1,6 +1,7 @@
 /* The fields of users, ACLs, quotas, certificates and tokens. See rows.h for the notation. */
 
 #include "console/model/fields/rows.h"
+#include "console/model/policy_usage.h"
 #include "console/model/security.h"
 #include "console/model/security_syntax.h"
 
@@ -85,11 +86,18 @@ struct field_table quota_fields = TABLE(
     {MEMBER(value), JSON("limit", DECIMAL, "The limit, in Kafka's unit")},
 );
 
+#define USAGE policy_usage_of(m, it->prefix)
+GETTER(get_policy_disk, value_sum(USAGE.disk_bytes, USAGE.is_complete))
+GETTER(get_policy_set_aside, value_sum(USAGE.set_aside_bytes, USAGE.is_complete))
 struct field_table policy_fields = TABLE(
     {MEMBER(prefix), JSON("prefix", TEXT, "The start of the topics' names; empty for all topics")},
     {MEMBER(quota), OUTPUT("rule", TEXT, "rule", "The rule's name")},
     {MEMBER(value), JSON("allowed", TEXT, "Its range, values, pattern or limit, in Kafka's units")},
     {MEMBER(used), JSON("used", COUNT, "The current amount of a total; otherwise `null`")},
+    {DERIVED(get_policy_disk), OUTPUT("disk_bytes", BYTES, "on disk",
+        "The disk space of the prefix's topics, for one replica of each partition")},
+    {DERIVED(get_policy_set_aside), OUTPUT("set_aside_bytes", BYTES, "set aside",
+        "The part of it that is set aside, such as held topics")},
 );
 #undef OWNER
 
@@ -143,6 +151,16 @@ struct field_table token_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct policy_usage
+static struct field_table policy_usage_fields = TABLE(
+    {0, AT(prefix), FIELD_TEXT},
+    {0, AT(limit_bytes), FIELD_NUMBER},
+    {0, AT(disk_bytes), FIELD_NUMBER},
+    {0, AT(set_aside_bytes), FIELD_NUMBER},
+    {0, AT(is_complete), FIELD_FLAG},
+);
+#undef OWNER
+
 #define OWNER struct model_security
 struct field_table security_fields = TABLE(
     {1, AT(restricted), FIELD_FLAG},
@@ -152,6 +170,7 @@ struct field_table security_fields = TABLE(
     {0, ARRAY(entries), FIELD_STRUCT, .of = &security_list_fields},
     {0, AT(principal), FIELD_TEXT},
     {0, AT(policy_warning), FIELD_TEXT},
+    {0, LIST(usages, usage_count), .of = &policy_usage_fields},
     {0, AT(no_authorizer), FIELD_FLAG},
 );
 #undef OWNER

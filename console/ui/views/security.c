@@ -242,6 +242,8 @@ static const struct column policy_columns[] = {
     {"allowed", 14, 60, TEXT_LEFT, 0, .value = allowed_value},
     {"used", 9, 0, TEXT_RIGHT, 0, .value = used_value},
     {"of limit", 8, 0, TEXT_RIGHT, 1, .value = use_of_limit_value},
+    {FIELD(policy, "disk_bytes"), 10, 0, TEXT_RIGHT, 0},
+    {FIELD(policy, "set_aside_bytes"), 10, 0, TEXT_RIGHT, 2},
 };
 
 static void load_users(struct view *v)
@@ -372,7 +374,7 @@ const struct view_ops view_policies = {
     .name = "policies",
     .fields = &policy_fields,
     VIEW_COLUMNS(policy_columns),
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_POLICIES,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_POLICIES | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_POLICIES,
     .deletes = true,
     .add_command = "policy set ",
