@@ -34,6 +34,7 @@
 #   SIM_SEEDS      number of simulator seeds (20000)
 #   SIM_FIRST      first seed (the current Unix time)
 #   SOAK_SECONDS   run time of the soak test (7200)
+#   DISK_ACCOUNT_SECONDS  run time of its test with four small disks (1200)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
 #   UPGRADE_FROM   the commit or barnabasd program to upgrade from (2d7334c5, which is 0.10.0)

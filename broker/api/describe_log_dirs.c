@@ -10,6 +10,7 @@
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "broker/log/dir/dir_account.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 
@@ -234,6 +235,10 @@ void api_describe_log_dirs(struct request *request)
         result->is_cordoned = api_dir_is_cordoned(api, api->dirs[i]);
         if (body->include_integrity) {
             result->integrity = describe_integrity(request, api->dirs[i]);
+            struct disk_account account = dir_account_of(api->dirs[i]);
+            result->account = arena_alloc(&request->arena, sizeof *result->account);
+            *result->account =
+                (struct describe_log_dirs_response_account){DISK_ACCOUNT_FIELDS(account)};
         }
     }
     sort_requested(request, listing);

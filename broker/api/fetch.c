@@ -23,6 +23,7 @@
 #include "broker/replica/read.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
+#include "broker/log/dir/dir_account.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per
@@ -318,6 +319,16 @@ static enum kafka_error remote_read_error(const struct replica *replica, enum er
     return error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE : KAFKA_UNKNOWN_SERVER_ERROR;
 }
 
+/* A new replica needs to know whether the rest of the log fits on its disk. */
+static int64_t uncopied_bytes(const struct fetch *fetch)
+{
+    const struct log_read *read = &fetch->read.log;
+    bool is_behind = read->size > 0 && read->next_offset < read->limit_offset;
+    return is_behind && fetch_replica_id(fetch->poll.request) >= 0
+               ? dir_account_bytes_from(fetch->log, read->next_offset)
+               : 0;
+}
+
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
@@ -334,6 +345,7 @@ static void apply_read_result(struct fetch *fetch)
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
         fetch->behind |= fetch->bytes > 0 && read->more_segments;
         list_aborted_transactions(part, fetch);
+        part->result->out.remaining_bytes = uncopied_bytes(fetch);
         if (part->result->out.clean_offset > 0) { /* A compaction may have run during the read. */
             part->result->out.removed_offset = log_removed_offset(fetch->log);
         }

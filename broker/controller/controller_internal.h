@@ -470,18 +470,26 @@ struct new_replicas {
     int32_t replication_factor;
     int32_t leader_epoch; /* The first one of each partition. */
 };
+/* The disk space that a restored topic needs. Other topics pass NULL. */
+struct restore_demand {
+    const int64_t *partition_bytes;
+    bool is_preview;
+    bool is_refused; /* Out: the placement has failed for lack of space. */
+};
 struct create_topics_request_topic;
 /* Adds the records of one topic as CreateTopics does, and sets *id. After an error, which `text`
  * explains, the caller must discard them. */
 enum kafka_error create_topics_add(struct controller *controller, struct api_call *call,
                                    const struct create_topics_request_topic *requested,
-                                   int32_t leader_epoch, struct record_list *records,
-                                   struct uuid *id, struct err_text *text);
+                                   int32_t leader_epoch, struct restore_demand *demand,
+                                   struct record_list *records, struct uuid *id,
+                                   struct err_text *text);
 /* Chooses replicas for new partitions of `topic`, which is NULL for a new topic. Returns false with
  * a message in `text` if too few brokers are available. */
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
-                      int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                      struct new_replicas *out, struct err_text *text);
+                      int32_t partition_count, int32_t replication_factor,
+                      struct restore_demand *demand, struct arena *arena, struct new_replicas *out,
+                      struct err_text *text);
 void placement_reset(struct controller *controller);
 
 /* Checks that the replicas are distinct, registered brokers and that there are `replication_factor`

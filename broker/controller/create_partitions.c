@@ -230,8 +230,8 @@ static enum kafka_error add_partitions(struct growth *growth,
     }
     struct new_replicas placement = {0};
     int32_t factor = reassign_target_count(topic->partitions[0]);
-    if (!placement_assign(controller, topic, requested->count - first, factor, growth->call->arena,
-                          &placement, &growth->text)) {
+    if (!placement_assign(controller, topic, requested->count - first, factor, NULL,
+                          growth->call->arena, &placement, &growth->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     add_placed_partitions(controller, &topic->id, first, &placement, growth->call->arena,

@@ -24,6 +24,7 @@ struct creation {
     const char *name;
     struct uuid id;
     int32_t leader_epoch;
+    struct restore_demand *demand;
     struct policy_topic planned;
     struct err_text text;
 };
@@ -111,8 +112,8 @@ static enum kafka_error assign_by_placement(struct creation *creation)
     count = count == -1 ? controller->config.num_partitions : count;
     factor = factor == -1 ? controller->config.default_replication_factor : factor;
     struct new_replicas placement;
-    if (!placement_assign(controller, NULL, count, factor, creation->call->arena, &placement,
-                          &creation->text)) {
+    if (!placement_assign(controller, NULL, count, factor, creation->demand, creation->call->arena,
+                          &placement, &creation->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     placement.leader_epoch = creation->leader_epoch;
@@ -265,8 +266,9 @@ static enum kafka_error create(struct creation *creation)
 
 enum kafka_error create_topics_add(struct controller *controller, struct api_call *call,
                                    const struct create_topics_request_topic *requested,
-                                   int32_t leader_epoch, struct record_list *records,
-                                   struct uuid *id, struct err_text *text)
+                                   int32_t leader_epoch, struct restore_demand *demand,
+                                   struct record_list *records, struct uuid *id,
+                                   struct err_text *text)
 {
     struct create_topics_response_topic result;
     struct creation creation = {controller,
@@ -275,7 +277,8 @@ enum kafka_error create_topics_add(struct controller *controller, struct api_cal
                                 &result,
                                 .records = records,
                                 .first_record = records->count,
-                                .leader_epoch = leader_epoch};
+                                .leader_epoch = leader_epoch,
+                                .demand = demand};
     enum kafka_error error = create(&creation);
     if (error == 0) {
         policies_charge(controller, &(struct policy_topic){0}, &creation.planned);

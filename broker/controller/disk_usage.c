@@ -2,6 +2,8 @@
  * heartbeat does no harm. A broker that restarts begins again. */
 #include "broker/controller/disk_usage.h"
 
+#include <math.h>
+
 #include "common/base/hash.h"
 
 struct usage_entry {
@@ -104,6 +106,24 @@ const struct broker_usage *disk_usage_of(const struct disk_usage *usage,
     return entry != NULL ? &entry->pub : NULL;
 }
 
+double disk_usage_spare_bytes(const struct broker_usage *usage, enum disk_work work,
+                              double *largest_bytes)
+{
+    double sum = *largest_bytes = usage == NULL || usage->dir_count == 0 ? HUGE_VAL : 0;
+    for (int32_t i = 0; usage != NULL && i < usage->dir_count; i++) {
+        const struct dir_usage *dir = &usage->dirs[i];
+        double bytes = disk_account_spare_bytes(&dir->account, work, DISK_START_PERCENT);
+        if (bytes > 0 && !dir->is_cordoned &&
+            !ARRAY_ANY(other, usage->dirs, i,
+                       !other->is_cordoned &&
+                           disk_account_is_shared(&other->account, &dir->account))) {
+            sum += bytes;
+            *largest_bytes = MAX(*largest_bytes, bytes);
+        }
+    }
+    return sum;
+}
+
 static void store_dirs(struct broker_usage *to, const struct broker_heartbeat_request *request)
 {
     int32_t count = request->dir_spaces.count;
@@ -111,7 +131,16 @@ static void store_dirs(struct broker_usage *to, const struct broker_heartbeat_re
     mem_free(to->dirs);
     to->dirs = mem_array((size_t)to->dir_count + 1, sizeof *to->dirs);
     for (int32_t i = 0; i < to->dir_count; i++) {
-        to->dirs[i] = request->dir_spaces.items[i];
+        const struct broker_heartbeat_request_dir_space *dir = &request->dir_spaces.items[i];
+        to->dirs[i] = (struct dir_usage){dir->id,
+                                         dir->is_cordoned,
+                                         {.total_bytes = dir->total_bytes,
+                                          .free_bytes = dir->free_bytes,
+                                          .reclaimable_bytes = dir->reclaimable_bytes,
+                                          .reserved_bytes = dir->reserved_bytes,
+                                          .promised_bytes = dir->promised_bytes,
+                                          .reassigned_bytes = dir->reassigned_bytes,
+                                          .volume = dir->volume}};
     }
 }
 

@@ -11,6 +11,7 @@
 #include "broker/metadata/image.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/request_response.h"
+#include "common/base/disk_account.h"
 
 enum { DISK_USAGE_LIST_MAX = 1000 }; /* The entries of each list in one heartbeat. */
 
@@ -33,9 +34,15 @@ struct replica_sizes {
     size_t capacity;
 };
 
+struct dir_usage {
+    struct uuid id;
+    bool is_cordoned;
+    struct disk_account account; /* Only the fields that decide what fits are set. */
+};
+
 /* A broker's latest heartbeat. */
 struct broker_usage {
-    struct broker_heartbeat_request_dir_space *dirs; /* the online log directories */
+    struct dir_usage *dirs; /* the online log directories */
     int32_t dir_count;
     /* Its replicas, old and new, of the partitions in owned_moves.h. Sorted. */
     struct replica_sizes moving;
@@ -57,6 +64,12 @@ void disk_usage_on_heartbeat(struct disk_usage *usage, const struct image *image
  * is valid until the next heartbeat of any broker. */
 const struct broker_usage *disk_usage_of(const struct disk_usage *usage,
                                          const struct image_broker *broker);
+
+/* Returns the space for new work on the broker's uncordoned disks together, and sets *largest_bytes
+ * to that on the emptiest one. Both are 0 or more, and HUGE_VAL if `usage` is NULL or has no disks.
+ */
+double disk_usage_spare_bytes(const struct broker_usage *usage, enum disk_work work,
+                              double *largest_bytes);
 
 /* Starts collecting the sizes of all replicas, and discards any earlier collection. It takes one
  * heartbeat interval, and 10 ms for each slice of the largest broker. */

@@ -1,9 +1,10 @@
 /* Replica placement for new partitions. The criteria, in order of priority:
  * 1. A rack gets a second replica only when every rack has one.
  * 2. Active brokers come before fenced ones, and the leader is always active.
- * 3. Leaders and replicas are spread evenly within the topic.
- * 4. They are also spread evenly over all topics created since this controller became active.
- * 5. Remaining ties are broken randomly.
+ * 3. Brokers with spare disk space come before others. Only a restore is refused without it.
+ * 4. Leaders and replicas are spread evenly within the topic.
+ * 5. They are also spread evenly over all topics created since this controller became active.
+ * 6. Remaining ties are broken randomly.
  *
  * The second replica rotates for each leader, so a failed broker's leadership is spread over all
  * the other brokers. */
@@ -11,6 +12,7 @@
 #include "broker/controller/cordons.h"
 
 enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };
+enum { PROMISE_DELAY_MS = 6000 }; /* Three default heartbeat intervals. */
 
 /* The numbers of leaders and replicas that this controller has placed on a broker since it became
  * active. */
@@ -18,6 +20,10 @@ struct broker_load {
     int32_t broker_id;
     int64_t leader_count;
     int64_t replica_count;
+    /* The space that the last restore has left, which applies until heartbeats show its promises.
+     */
+    double restore_spare_bytes;
+    int64_t restore_reported_ms;
     UT_hash_handle hh;
 };
 
@@ -34,6 +40,10 @@ struct candidate {
     int32_t second;
     /* the broker's leader and replica counts across topics; NULL if the broker is not active */
     struct broker_load *load;
+    double spare_bytes;
+    double largest_bytes; /* of one new replica */
+    double placed_bytes;
+    bool is_overfilled;
 };
 
 struct placer {
@@ -43,6 +53,8 @@ struct placer {
     int32_t *in_rack;             /* the current partition's replica count in each rack */
     int32_t count;
     int32_t active_count;
+    struct restore_demand *demand;
+    double partition_bytes; /* of the current partition */
 };
 
 static struct broker_load *find_load(struct controller *controller, int32_t broker_id)
@@ -104,6 +116,26 @@ static void add_candidate(struct placer *placer, const struct image_broker *brok
     placer->candidates[index] = (struct candidate){
         .id = broker->id, .rack = rack, .active = active, .load = active ? load : NULL};
     placer->active_count += active;
+    struct candidate *added = &placer->candidates[index];
+    added->spare_bytes = disk_usage_spare_bytes(
+        disk_usage_of(&placer->controller->disk_usage, broker),
+        placer->demand != NULL ? DISK_WORK_RESTORE : DISK_WORK_MOVE, &added->largest_bytes);
+    if (active && placer->demand != NULL &&
+        env_now_ms(placer->controller->env) < load->restore_reported_ms) {
+        added->spare_bytes = MIN(added->spare_bytes, load->restore_spare_bytes);
+    }
+}
+
+static void begin_partition(struct placer *placer, int32_t index)
+{
+    placer->partition_bytes =
+        placer->demand != NULL ? (double)MAX(placer->demand->partition_bytes[index], 0) : 0;
+}
+
+static bool has_space(const struct placer *placer, const struct candidate *candidate)
+{
+    return placer->partition_bytes <
+           MIN(candidate->largest_bytes, candidate->spare_bytes - candidate->placed_bytes);
 }
 
 static struct candidate *find_candidate(const struct placer *placer, int32_t id)
@@ -128,9 +160,11 @@ static void count_existing(const struct placer *placer, const struct image_topic
     }
 }
 
-static int compare_leaders(const struct candidate *a, const struct candidate *b)
+static int compare_leaders(const struct placer *placer, const struct candidate *a,
+                           const struct candidate *b)
 {
-    int order = COMPARE(a->leader_count, b->leader_count);
+    int order = COMPARE(has_space(placer, b), has_space(placer, a));
+    order = order != 0 ? order : COMPARE(a->leader_count, b->leader_count);
     order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
     order = order != 0 ? order : COMPARE(a->load->leader_count, b->load->leader_count);
     return order != 0 ? order : COMPARE(a->load->replica_count, b->load->replica_count);
@@ -150,6 +184,7 @@ static int compare_followers(const struct placer *placer, const struct candidate
 {
     int order = COMPARE(placer->in_rack[a->rack], placer->in_rack[b->rack]);
     order = order != 0 ? order : COMPARE(b->active, a->active);
+    order = order != 0 ? order : COMPARE(has_space(placer, b), has_space(placer, a));
     order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
     if (order == 0 && a->active) {
         order = COMPARE(a->load->replica_count, b->load->replica_count);
@@ -157,8 +192,10 @@ static int compare_followers(const struct placer *placer, const struct candidate
     return order != 0 ? order : COMPARE(distance(placer, a, last), distance(placer, b, last));
 }
 
-static void count_replica(struct candidate *candidate)
+static void count_replica(const struct placer *placer, struct candidate *candidate)
 {
+    candidate->is_overfilled |= placer->partition_bytes > 0 && !has_space(placer, candidate);
+    candidate->placed_bytes += placer->partition_bytes;
     candidate->replica_count++;
     if (candidate->active) {
         candidate->load->replica_count++;
@@ -172,14 +209,14 @@ static int32_t choose_leader(struct placer *placer)
     struct candidate *best = NULL;
     for (int32_t i = 0; i < placer->count; i++) {
         struct candidate *candidate = &placer->candidates[(first + i) % placer->count];
-        if (candidate->active && (best == NULL || compare_leaders(candidate, best) < 0)) {
+        if (candidate->active && (best == NULL || compare_leaders(placer, candidate, best) < 0)) {
             best = candidate;
         }
     }
     ASSERT(best != NULL);
     best->leader_count++;
     best->load->leader_count++;
-    count_replica(best);
+    count_replica(placer, best);
     return best->id;
 }
 
@@ -195,7 +232,7 @@ static struct candidate *choose_follower(struct placer *placer, int32_t last)
     ASSERT(best != NULL);
     best->taken = true;
     placer->in_rack[best->rack]++;
-    count_replica(best);
+    count_replica(placer, best);
     return best;
 }
 
@@ -256,6 +293,8 @@ static void even_out(struct placer *placer, int32_t *replicas, int32_t count, in
              k++) {
             struct candidate *other = &placer->candidates[k];
             if (other->replica_count < to->replica_count && other->active && !other->taken &&
+                has_space(placer, other) >= has_space(placer, from) &&
+                (placer->demand == NULL || has_space(placer, other)) &&
                 placer->in_rack[other->rack] <= placer->in_rack[from->rack]) {
                 to = other;
             }
@@ -264,17 +303,42 @@ static void even_out(struct placer *placer, int32_t *replicas, int32_t count, in
         if (to != from) {
             from->taken = false;
             from->replica_count--;
+            from->placed_bytes -= placer->partition_bytes;
             from->load->replica_count--;
             to->taken = true;
-            count_replica(to);
+            count_replica(placer, to);
             replicas[i] = to->id;
         }
     }
 }
 
+static bool admit_restore(const struct placer *placer, struct err_text *text)
+{
+    const struct candidate *full =
+        ARRAY_FIND(it, placer->candidates, placer->count, it->is_overfilled);
+    if (full != NULL) {
+        placer->demand->is_refused = true;
+        return ERR_FAIL(
+            text, false,
+            "not enough free disk space: broker %" PRId32
+            " needs %.0f MiB and can spare %.0f MiB, at most %.0f MiB on one disk. A restore does "
+            "not displace held topics; purge them, add disks, or restore fewer replicas",
+            full->id, full->placed_bytes / (1 << 20), full->spare_bytes / (1 << 20),
+            MIN(full->largest_bytes, full->spare_bytes) / (1 << 20));
+    }
+    FOR_EACH(it, placer->candidates, placer->count) {
+        if (it->active && it->placed_bytes > 0 && !placer->demand->is_preview) {
+            it->load->restore_spare_bytes = it->spare_bytes - it->placed_bytes;
+            it->load->restore_reported_ms = env_now_ms(placer->controller->env) + PROMISE_DELAY_MS;
+        }
+    }
+    return true;
+}
+
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
-                      int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                      struct new_replicas *out, struct err_text *text)
+                      int32_t partition_count, int32_t replication_factor,
+                      struct restore_demand *demand, struct arena *arena, struct new_replicas *out,
+                      struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
     int32_t usable = 0;
@@ -289,7 +353,7 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
             "drain or uncordon log directories",
             replication_factor, usable);
     }
-    struct placer placer = {.controller = controller};
+    struct placer placer = {.controller = controller, .demand = demand};
     placer.candidates = arena_array(arena, (size_t)usable, sizeof *placer.candidates);
     placer.racks = arena_array(arena, (size_t)usable, sizeof *placer.racks);
     placer.in_rack = arena_array(arena, (size_t)usable, sizeof *placer.in_rack);
@@ -309,9 +373,11 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
                                 sizeof *out->replicas);
     /* All leaders are chosen first, so that the followers can even out the replica counts. */
     for (int32_t i = 0; i < partition_count; i++) {
+        begin_partition(&placer, i);
         out->replicas[(size_t)i * (size_t)replication_factor] = choose_leader(&placer);
     }
     for (int32_t i = 0; i < partition_count; i++) {
+        begin_partition(&placer, i);
         place_followers(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
                         replication_factor);
     }
@@ -324,8 +390,9 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
             break;
         }
         size_t last = (size_t)(partition_count - 1 - step % partition_count);
+        begin_partition(&placer, (int32_t)last);
         even_out(&placer, &out->replicas[last * (size_t)replication_factor], replication_factor,
                  surplus);
     }
-    return true;
+    return demand == NULL || admit_restore(&placer, text);
 }

@@ -103,6 +103,19 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
     return KAFKA_NONE;
 }
 
+/* The sizes let the brokers promise the space before the leaders have read the backup. */
+static void put_new_partitions(const struct restore_update *update, const restored_topic *row)
+{
+    const struct update_restore_request *request = update->call->request;
+    for (int32_t i = 0; i < row->partition_count; i++) {
+        restored_partition part = {.partition = i, .is_done = row->state != RESTORE_RECORDS};
+        part.total_bytes =
+            i < request->partition_bytes.count ? MAX(request->partition_bytes.items[i], 0) : 0;
+        stored_table_put(update->records, update->controller->image, STORED_RESTORED_PARTITIONS,
+                         stored_key_of_partition(&row->topic_id, i).text, &part);
+    }
+}
+
 static enum kafka_error begin_restore(struct restore_update *update, restored_topic *row)
 {
     const struct update_restore_request *request = update->call->request;
@@ -139,22 +152,20 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
         wanted.configs.items[wanted.configs.count].name = config->name;
         wanted.configs.items[wanted.configs.count++].value = config->value;
     }
+    struct restore_demand demand = {request->partition_bytes.items, request->validate_only, false};
+    bool has_sizes = request->partition_bytes.count == row->partition_count;
     enum kafka_error error = check_new_restore(update, name, row);
     if (error == KAFKA_NONE) {
-        error =
-            create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
-                              update->records, &row->topic_id, &update->text);
+        error = create_topics_add(update->controller, update->call, &wanted,
+                                  row->first_leader_epoch, has_sizes ? &demand : NULL,
+                                  update->records, &row->topic_id, &update->text);
     }
     if (error != KAFKA_NONE || request->validate_only) {
         record_list_truncate(update->records, 0);
-        return error;
+        return demand.is_refused ? KAFKA_POLICY_VIOLATION : error;
     }
     put_restore(update->records, image, row);
-    for (int32_t i = 0; i < row->partition_count; i++) {
-        restored_partition part = {.partition = i, .is_done = row->state != RESTORE_RECORDS};
-        stored_table_put(update->records, image, STORED_RESTORED_PARTITIONS,
-                         stored_key_of_partition(&row->topic_id, i).text, &part);
-    }
+    put_new_partitions(update, row);
     controller_audit(update->controller, update->call,
                      "created topic %s with %" PRId32 " partition(s) for a restore", name,
                      row->partition_count);

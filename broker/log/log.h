@@ -88,8 +88,6 @@ const struct uuid *log_dir_id(const struct log_dir *dir);
 /* Returns the free and total bytes of the volume at the last sample, or -1 before the first. A full
  * directory reports 0 free bytes, even if the cause is a quota or a lack of inodes. */
 void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *total_bytes);
-/* Returns the size of the deleted logs whose space is not free yet (file.delete.delay.ms). */
-int64_t log_dir_deleted_bytes(const struct log_dir *dir);
 /* Returns the bytes that are reserved for the metadata log and checkpoints on a volume of this
  * size. Appends to other logs cannot use them. */
 int64_t log_reserved_bytes(int64_t total_bytes);

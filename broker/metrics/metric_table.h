@@ -228,6 +228,15 @@
       "Free space on the volume of an online log directory, or 0 while it is full.")               \
     X(METRIC_DIR_SIZE, "barnabas_log_dir_size_bytes", "gauge", "path",                             \
       "The size of the volume of an online log directory.")                                        \
+    X(METRIC_DIR_USED, "barnabas_log_dir_used_bytes", "gauge", "path, use",                        \
+      "Space on the volume that is neither free nor reclaimable: live, overhead, set_aside or "    \
+      "other.")                                                                                    \
+    X(METRIC_DIR_RECLAIMABLE, "barnabas_log_dir_reclaimable_bytes", "gauge", "path",               \
+      "Data on the volume that the broker erases before it refuses a write.")                      \
+    X(METRIC_DIR_PROMISED, "barnabas_log_dir_promised_bytes", "gauge", "path",                     \
+      "What running moves and restores have yet to write to the volume.")                          \
+    X(METRIC_DIR_WAITING, "barnabas_log_dir_waiting_bytes", "gauge", "path",                       \
+      "What the moves and restores that wait for space on the volume have yet to write.")          \
     X(METRIC_DIR_STALL, "barnabas_log_dir_stall_seconds", "gauge", "path",                         \
       "The age of the oldest unfinished file operation in a log directory.")                       \
     X(METRIC_DIR_HUNG, "barnabas_log_dir_hung", "gauge", "path",                                   \

@@ -35,15 +35,23 @@ static bool is_cordoned(const struct replica_manager *manager, const struct log_
            manager->config.is_cordoned(manager->config.ctx, dir);
 }
 
-/* Returns the online, uncordoned log directory with the fewest partitions. If all are cordoned, it
- * returns the first online one, as Kafka does. Returns NULL if all have failed. */
-static struct log_dir *least_loaded_dir(const struct replica_manager *manager)
+/* Returns the online, uncordoned log directory with the fewest partitions, preferring those that
+ * have space for the replica. If all are cordoned, it returns the first online one, as Kafka does.
+ * Returns NULL if all have failed. */
+static struct log_dir *least_loaded_dir(const struct replica *replica)
 {
+    const struct replica_manager *manager = replica->manager;
+    int64_t bytes = replica_restore_bytes(replica);
+    enum disk_work work = bytes > 0 ? DISK_WORK_RESTORE : DISK_WORK_MOVE;
     struct log_dir *best = NULL;
     int best_load = 0;
     for (int i = 0; i < manager->dir_count; i++) {
         struct log_dir *dir = manager->dirs[i];
-        int load = is_cordoned(manager, dir) ? INT32_MAX : log_dir_partition_count(dir);
+        struct disk_account account = dir_account_of(dir);
+        bool fits = disk_account_spare_bytes(&account, work, DISK_START_PERCENT) > (double)bytes;
+        int load = is_cordoned(manager, dir)
+                       ? INT32_MAX
+                       : log_dir_partition_count(dir) + (fits ? 0 : INT32_MAX / 2);
         if (!log_dir_failed(dir) && (best == NULL || load < best_load)) {
             best = dir;
             best_load = load;
@@ -229,7 +237,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
         return NULL;
     }
     *reason = "every log directory is offline";
-    return preferred_dir_or(replica, least_loaded_dir(manager));
+    return preferred_dir_or(replica, least_loaded_dir(replica));
 }
 
 /* With other replicas, an empty leader first compares its log with theirs (leader_recovery.c). */
@@ -547,7 +555,7 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
 {
     struct replica *replica = ctx;
     struct replica_manager *manager = replica->manager;
-    struct log_dir *dir = least_loaded_dir(manager);
+    struct log_dir *dir = least_loaded_dir(replica);
     (void)error; /* The log's failure has already been reported. */
     RELEASE_AND_NULL(log_free, replica->log);
     if (replica->deleting || manager->closed != NULL || dir == NULL) {

@@ -11,6 +11,7 @@
  *   the follower keeps its log, reports the conflict and stays out of sync until an operator acts.
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
  * - After OFFSET_MOVED_TO_TIERED_STORAGE, it skips the remote records (tiered_follower.c).
+ * - A new or restored replica that does not fit on its disk discards the response, and waits.
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower.h"
@@ -30,10 +31,12 @@
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
+#include "broker/metadata/restores.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */
 enum { ISOLATION_MS = 60000 };
+enum { SPACE_WAIT_MS = 5000 }; /* Each retry fetches records that may be discarded again. */
 /* ListOffsets v4 adds the leader epoch, and v9 has both timestamps of tiered storage. */
 enum { PROBE_MIN_VERSION = 4, PROBE_MAX_VERSION = 9 };
 
@@ -464,6 +467,69 @@ static void update_catch_up(struct replica *replica, int32_t received)
     }
 }
 
+/* Returns true if the follower copies for a reassignment or a restore. A restore can end without a
+ * follower that lacks space, so that follower keeps waiting unless producers need it. */
+static bool is_copying(const struct replica *replica, enum disk_work *work)
+{
+    const struct image *image = replica->manager->image;
+    const struct uuid *topic_id = &replica->key.topic_id;
+    int32_t id = replica->manager->config.broker_id;
+    *work = DISK_WORK_RESTORE;
+    if (restores_is_pending(image, topic_id)) {
+        return true;
+    }
+    const struct image_partition *partition =
+        image == NULL || isr_has(replica, id) ? NULL : replica_metadata(replica);
+    if (partition == NULL) {
+        return false;
+    }
+    if (ids_contain(partition->adding, id)) {
+        *work = DISK_WORK_REASSIGNMENT;
+        return true;
+    }
+    LOCAL_ARENA(arena);
+    return partition->isr.count >= replica_min_isr(replica) &&
+           log_assigned_end(replica->log) <
+               restores_get_partition(image, topic_id, replica->key.partition, &arena).end_offset;
+}
+
+/* Updates the follower's claim on its disk. Returns false if the records must not be appended. */
+static bool claim_space(struct replica *replica, const struct fetch_response_partition *part)
+{
+    struct disk_claim *claim = &replica->following->space;
+    enum disk_work work;
+    if (!is_copying(replica, &work)) {
+        dir_account_release(claim);
+    } else if (part->records.size > 0) {
+        return dir_account_claim(claim, replica->dir, work, part->records.size,
+                                 part->remaining_bytes);
+    } else if (part->error_code != KAFKA_NONE && work == DISK_WORK_RESTORE) {
+        /* The leader serves no records until it has downloaded all of them. */
+        (void)dir_account_claim(claim, replica->dir, work, 0,
+                                replica_restore_bytes(replica) - log_bytes(replica->log));
+    } else if (part->error_code == KAFKA_NONE &&
+               log_assigned_end(replica->log) >= part->high_watermark) {
+        dir_account_release(claim);
+    }
+    return true;
+}
+
+/* Returns false after handling an error of the leader or a lack of space. */
+static bool accept_response(struct replica *replica, const struct fetch_response_partition *part)
+{
+    if (!claim_space(replica, part)) {
+        follower_back_off(replica, "the rest of the log does not fit on this broker's disk; free "
+                                   "some space, or cancel the reassignment or the restore");
+        replica->following->retry_at_ms += SPACE_WAIT_MS;
+        return false;
+    }
+    if (part->error_code != KAFKA_NONE) {
+        handle_error(replica, part->error_code);
+        return false;
+    }
+    return true;
+}
+
 bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
                               struct buf *frame)
 {
@@ -477,8 +543,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     if (replica->recovery != NULL && part->damage_end_offset >= 0) {
         replica->recovery->damage_end = part->damage_end_offset;
     }
-    if (part->error_code != KAFKA_NONE) {
-        handle_error(replica, part->error_code);
+    if (!accept_response(replica, part)) {
         return false;
     }
     if (part->diverging_epoch.epoch >= 0 || part->diverging_epoch.end_offset >= 0) {
@@ -661,6 +726,7 @@ void follower_stop(struct replica *replica)
     if (following == NULL) {
         return;
     }
+    dir_account_release(&following->space);
     probe_free(&following->probe);
     probe_free(&following->start_probe);
     if (following->writing) {

@@ -5,6 +5,7 @@
 #include "broker/log/log.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/rpc/rpc.h"
+#include "broker/log/dir/dir_account.h"
 
 struct fetch_response_partition;
 
@@ -65,6 +66,7 @@ struct following {
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;
+    struct disk_claim space;
     int64_t retry_at_ms; /* The earliest time of the next fetch. */
     int32_t failures;    /* Consecutive fetch failures. */
     bool writing;        /* Fetched records are still being written or fsynced. */

@@ -349,6 +349,8 @@ void tiering_update(struct replica *replica);
 bool replica_start_restore(struct replica *replica);
 void replica_stop_restore(struct replica *replica);
 bool replica_is_restoring(const struct replica *replica);
+/* Returns the size of the log that a pending restore gives the replica, or 0. */
+int64_t replica_restore_bytes(const struct replica *replica);
 
 void dir_moves_init(struct replica_manager *manager);
 void dir_moves_stop(struct replica_manager *manager);

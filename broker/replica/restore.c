@@ -77,6 +77,18 @@ bool replica_is_restoring(const struct replica *replica)
            restores_is_pending(replica->manager->image, &replica->key.topic_id);
 }
 
+int64_t replica_restore_bytes(const struct replica *replica)
+{
+    const struct image *image = replica->manager->image;
+    if (!restores_is_pending(image, &replica->key.topic_id) || replica->settings->log.tiered) {
+        return 0;
+    }
+    LOCAL_ARENA(arena);
+    restored_partition row =
+        restores_get_partition(image, &replica->key.topic_id, replica->key.partition, &arena);
+    return MAX(row.total_bytes, 0);
+}
+
 bool replica_start_restore(struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
@@ -88,7 +100,8 @@ bool replica_start_restore(struct replica *replica)
                                     on_restored_log_changed,
                                     is_restored_log_replicated,
                                     on_restored_topic_opened,
-                                    accepts_loss};
+                                    accepts_loss,
+                                    &replica->dir};
     if (recover_from_store(replica, &target)) {
         return true;
     }

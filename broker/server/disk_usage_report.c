@@ -7,6 +7,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/wire/messages/broker_heartbeat.h"
+#include "broker/log/dir/dir_account.h"
 
 enum { SLICE_DELAY_MS = 10 };
 
@@ -20,8 +21,14 @@ static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *re
                 &request->dir_spaces.items[request->dir_spaces.count++];
             out->id = *log_dir_id(broker->dirs[i]);
             out->is_cordoned = module_config_dir_is_cordoned(broker, broker->dirs[i]);
-            out->deleted_bytes = log_dir_deleted_bytes(broker->dirs[i]);
-            log_dir_space(broker->dirs[i], &out->free_bytes, &out->total_bytes);
+            struct disk_account account = dir_account_of(broker->dirs[i]);
+            out->total_bytes = account.total_bytes;
+            out->free_bytes = account.free_bytes;
+            out->reclaimable_bytes = account.reclaimable_bytes;
+            out->reserved_bytes = account.reserved_bytes;
+            out->promised_bytes = account.promised_bytes;
+            out->reassigned_bytes = account.reassigned_bytes;
+            out->volume = account.volume;
         }
     }
 }

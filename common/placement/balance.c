@@ -306,6 +306,26 @@ static struct search begin_search(struct planner *p)
     return s;
 }
 
+/* Returns true if only a lack of space keeps a replica from a broker that is below its share. */
+static bool is_underfilled(const struct search *s, int to)
+{
+    const struct planner *p = s->p;
+    const struct node *n = &p->nodes[to];
+    for (int i = 0; i < p->order_count; i++) {
+        const struct item *it = p->order[i];
+        enum measure m = measure_of(it);
+        int64_t amount = MAX(it->bytes, 1);
+        if (!has_room(n, it->space_bytes, LIMIT_HYSTERESIS) && !has_replica(it, to) &&
+            (n->load[m] == 0 || (double)(n->load[m] + amount) <= s->mean[m]) &&
+            ARRAY_ANY(from, it->brokers, it->count,
+                      may_leave(p, it, *from) && narrows_gap(s, m, *from, to, amount) &&
+                          in_rack(p, it, to, *from) <= in_rack(p, it, *from, *from))) {
+            return true;
+        }
+    }
+    return n->load[BYTES] == 0 && !has_room(n, p->mean_size_bytes, LIMIT_HYSTERESIS);
+}
+
 void planner_balance_replicas(struct planner *p)
 {
     static const struct rule topics_first[] = {{2, false, 1},  {2, false, 0.001}, {2, false, 0},
@@ -323,6 +343,10 @@ void planner_balance_replicas(struct planner *p)
     do {
         sweep(&s, topics_first, sizeof topics_first / sizeof *topics_first, improve_replicas);
     } while (s.work < MAX_WORK && swap_replicas(&s));
+    for (int b = 0; b < p->node_count && p->goal.kind == PLACEMENT_FILL; b++) {
+        struct node *n = &p->nodes[b];
+        n->is_underfilled = n->named && n->usable && is_underfilled(&s, b);
+    }
 }
 
 static bool may_lead(const struct planner *p, const struct item *it, int broker)

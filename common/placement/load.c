@@ -18,17 +18,25 @@ static int index_of(const struct planner *p, int32_t id)
 }
 
 /* Returns the bytes that the directory can take within the limit; negative if it is beyond it. */
-static double room_in(const struct placement_cluster *c, const struct placement_dir *d,
-                      enum limit limit)
+static double spare_bytes(const struct placement_cluster *c, const struct disk_account *account,
+                          enum limit limit)
 {
     int free_percent = c->reserve_percent;
     if (c->threshold_percent > 0 && limit != LIMIT_RESERVE) {
         free_percent = MAX(free_percent, 100 - c->threshold_percent);
         free_percent += limit == LIMIT_HYSTERESIS ? PLACEMENT_HYSTERESIS_PERCENT : 0;
     }
-    int64_t percent_bytes = d->total_bytes / 100;
-    return d->total_bytes <= 0 ? HUGE_VAL
-                               : (double)d->usable_bytes - (double)percent_bytes * free_percent;
+    return disk_account_spare_bytes(account, DISK_WORK_REASSIGNMENT, free_percent);
+}
+
+/* Returns the first directory on the same disk, which stands for all of them. */
+static int first_on_disk(const struct placement_broker *b, int dir)
+{
+    int first = 0;
+    while (first < dir && !disk_account_is_shared(&b->dirs[first].account, &b->dirs[dir].account)) {
+        first++;
+    }
+    return first;
 }
 
 static void load_dirs(struct planner *p, struct node *n)
@@ -41,14 +49,20 @@ static void load_dirs(struct planner *p, struct node *n)
     }
     for (int i = 0; i < b->dir_count; i++) {
         const struct placement_dir *d = &b->dirs[i];
-        n->open_dirs += !d->cordoned;
+        n->open_dirs +=
+            !d->cordoned &&
+            !ARRAY_ANY(other, b->dirs, i,
+                       !other->cordoned && disk_account_is_shared(&other->account, &d->account));
         for (enum limit limit = 0; limit < LIMIT_COUNT && !d->cordoned; limit++) {
-            n->room_bytes[limit] = MIN(n->room_bytes[limit], room_in(p->cluster, d, limit));
+            n->room_bytes[limit] =
+                MIN(n->room_bytes[limit], spare_bytes(p->cluster, &d->account, limit));
         }
-        double deleted_bytes = (double)d->deleted_bytes;
-        if (b->alive &&
-            (d->relieving || room_in(p->cluster, d, LIMIT_THRESHOLD) < -deleted_bytes)) {
-            n->disks[i].excess_bytes = -room_in(p->cluster, d, LIMIT_HYSTERESIS) - deleted_bytes;
+        /* Only the data that is already on a disk is a reason to relieve it. */
+        struct disk_account stored = d->account;
+        stored.promised_bytes = stored.reassigned_bytes = stored.reserved_bytes = 0;
+        if (b->alive && first_on_disk(b, i) == i &&
+            (d->relieving || spare_bytes(p->cluster, &stored, LIMIT_THRESHOLD) < 0)) {
+            n->disks[i].excess_bytes = -spare_bytes(p->cluster, &stored, LIMIT_HYSTERESIS);
         }
     }
 }
@@ -83,7 +97,9 @@ struct disk *planner_disk_of(const struct planner *p, const struct item *it, int
     const struct node *n = &p->nodes[it->original[at]];
     const struct placement_replica *r = &it->partition->replicas[at];
     int dir = r->dir < 0 && n->broker->dir_count == 1 && r->in_sync ? 0 : r->dir;
-    return dir < 0 || dir >= n->broker->dir_count || r->lost ? NULL : &n->disks[dir];
+    return dir < 0 || dir >= n->broker->dir_count || r->lost
+               ? NULL
+               : &n->disks[first_on_disk(n->broker, dir)];
 }
 
 static void expect_departure(struct planner *p, const struct item *it, int at, bool frees_space)

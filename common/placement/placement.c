@@ -120,14 +120,13 @@ static void collect_blocked_broker(const struct planner *p, const struct node *n
                                    struct placement *out)
 {
     const struct placement_broker *b = n->broker;
-    if (p->goal.kind == PLACEMENT_FILL && n->named && n->usable && n->load[BYTES] == 0 &&
-        !has_room(n, p->mean_size_bytes, LIMIT_HYSTERESIS)) {
+    if (n->is_underfilled) {
         out->blocked[out->blocked_count++] =
             (struct placement_blocked){NONE, b->id, PLACEMENT_CAUSE_NO_SPACE};
     }
     for (int i = 0; i < b->dir_count && p->goal.kind == PLACEMENT_DISKS; i++) {
         const struct disk *disk = &n->disks[i];
-        double margin = (double)b->dirs[i].total_bytes * PLACEMENT_HYSTERESIS_PERCENT / 100;
+        double margin = (double)b->dirs[i].account.total_bytes * PLACEMENT_HYSTERESIS_PERCENT / 100;
         if (disk->excess_bytes > 0 && disk->excess_bytes > margin) {
             out->blocked[out->blocked_count++] = (struct placement_blocked){
                 NONE, b->id,

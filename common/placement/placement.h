@@ -7,23 +7,20 @@
  * repeated planning comes to rest. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "common/base/disk_account.h"
 
 enum {
     /* A disk is relieved to this far below the threshold, and balancing fills none further. */
     PLACEMENT_HYSTERESIS_PERCENT = 5,
-    PLACEMENT_RESERVE_PERCENT = 5, /* The reserve_percent of the controller and the console. */
     /* A new replica needs space for its size and for this many seconds of writes. */
     PLACEMENT_GROWTH_SECONDS = 60
 };
 
 /* An online log directory. */
 struct placement_dir {
-    int64_t total_bytes; /* The size of the volume. 0 or less if unknown, which sets no limit. */
-    int64_t usable_bytes;
-    bool cordoned;         /* The broker creates no replica here (KIP-1066). */
-    bool relieving;        /* An earlier plan began to relieve it; continue below the threshold. */
-    int64_t deleted_bytes; /* Awaiting deletion: free for disk relief, used for placement. */
+    struct disk_account account;
+    bool cordoned;  /* The broker creates no replica here (KIP-1066). */
+    bool relieving; /* An earlier plan began to relieve it; continue below the threshold. */
 };
 
 struct placement_broker {

@@ -20,12 +20,13 @@ struct disk {
 
 struct node {
     const struct placement_broker *broker;
-    int rack;      /* The index of the first broker in the rack. */
-    bool named;    /* The goal lists the broker. */
-    bool excluded; /* The goal moves replicas off the broker. */
-    bool usable;   /* The broker is alive, and is neither cordoned nor excluded. */
+    int rack;            /* The index of the first broker in the rack. */
+    bool named;          /* The goal lists the broker. */
+    bool excluded;       /* The goal moves replicas off the broker. */
+    bool usable;         /* The broker is alive, and is neither cordoned nor excluded. */
+    bool is_underfilled; /* A fill would move more to the broker if it had the space. */
     int64_t load[MEASURE_COUNT];
-    int open_dirs;                  /* The directories that may get a new replica. */
+    int open_dirs;                  /* The disks that may get a new replica. */
     double room_bytes[LIMIT_COUNT]; /* In the fullest of them. */
     double started_bytes;           /* The space for moves in progress. */
     double incoming_bytes;          /* The same, plus the space for planned moves. */

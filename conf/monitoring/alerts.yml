@@ -186,12 +186,21 @@ groups:
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskhung
 
       - alert: BarnabasDiskSpaceLow
-        expr: barnabas_log_dir_free_bytes / barnabas_log_dir_size_bytes < 0.1
+        # Release 0.10.0 has only the free bytes.
+        expr: (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or barnabas_log_dir_free_bytes) / barnabas_log_dir_size_bytes < 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free space."
+          summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free or reclaimable space."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskspacelow
+
+      - alert: BarnabasWaitingForDiskSpace
+        expr: barnabas_log_dir_waiting_bytes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A move or a restore waits for space in {{ $labels.path }} on {{ $labels.instance }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswaitingfordiskspace
 
       - alert: BarnabasRemoteStorageFailing
         expr: barnabas_remote_storage_failing_seconds > 60

@@ -3,6 +3,7 @@
 #include "console/model/broker_pauses.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
+#include "console/model/dir_contents.h"
 
 enum {
     /* A measurement is slow from these limits on. From half of them, it prolongs a warning. */
@@ -247,8 +248,9 @@ const char *broker_full_dir(const struct model_broker *b)
 {
     const struct broker_status *s = broker_status_of(b);
     FOR_EACH(d, b->dirs, b->dir_count) {
-        if (d->total_bytes > 0 && model_known(d->usable_bytes) &&
-            d->usable_bytes <= MIN(d->total_bytes / FULL_DIVISOR, FULL_BYTES)) {
+        struct disk_account account = model_dir_account(d);
+        if (account.total_bytes > 0 && disk_account_available_bytes(&account) <=
+                                           (double)MIN(d->total_bytes / FULL_DIVISOR, FULL_BYTES)) {
             return d->path;
         }
     }

@@ -8,6 +8,7 @@
 #include "console/model/model.h"
 #include "console/model/outage.h"
 #include "console/model/totals.h"
+#include "console/model/dir_contents.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {
@@ -183,7 +184,8 @@ int64_t model_dir_used_percent(const struct model_dir *d)
     if (!model_known(d->total_bytes) || !model_known(d->usable_bytes) || d->total_bytes <= 0) {
         return MODEL_UNKNOWN;
     }
-    return 100 - d->usable_bytes / (d->total_bytes / 100 + 1);
+    struct disk_account account = model_dir_account(d);
+    return 100 - (int64_t)(100 - disk_account_used_percent(&account));
 }
 
 bool model_below_log_start(const struct model_offset *o)

@@ -11,6 +11,7 @@
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/transactions.h"
+#include "common/base/disk_account.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
 
@@ -50,6 +51,7 @@ DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER))
 DEFINE_TEST(is_idle, model_broker, b, b->idle);
 DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
 DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > NEARLY_FULL_PERCENT);
+DEFINE_TEST(has_waiting_copy, model_dir, d, d->account != NULL && d->account->waiting_bytes > 0);
 DEFINE_TEST(is_in_outage, model_group, g, g->in_outage && !g->muted);
 
 /* A group without consumers is reported only while its lag grows. */
@@ -380,6 +382,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                .view = "log-dirs",
                                .of_dir = is_nearly_full,
                                .is_symptom = true},
+    [MODEL_REASON_SPACE_WAIT] = {.name = "waiting for space",
+                                 .severity = MODEL_HEALTH_WARNING,
+                                 .what = "disks too full for a move or restore",
+                                 .cause = "the copy waits, so that producers keep their space",
+                                 .advice = "free space, purge held topics or cancel the work",
+                                 .view = "log-dirs",
+                                 .of_dir = has_waiting_copy},
     [MODEL_REASON_REMOTE_STORAGE] =
         {.name = "failing",
          .severity = MODEL_HEALTH_WARNING,

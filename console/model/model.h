@@ -130,6 +130,7 @@ enum model_reason_id {
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
+    MODEL_REASON_SPACE_WAIT,   /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,        /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_UNEXPLAINED,  /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_OVER_POLICY,  /* Topics use more disk space than their policy's total. */
@@ -180,6 +181,7 @@ struct model_dir {
     struct model_dir_replica *contents;
     int content_count;
     struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
+    struct disk_account *account;    /* Likewise. Read it with model_dir_account(). */
 };
 
 /* What the loss of some nodes would do, as outage.h predicts it. The numbers count partitions. */

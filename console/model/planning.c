@@ -19,8 +19,7 @@ int64_t planning_partition_bytes(const struct model_partition *p)
 /* The console plans once and cannot defer a move, so a broker's directories count as one. */
 static struct placement_broker convert_broker(const struct model_broker *b, struct arena *arena)
 {
-    struct placement_dir dir = {.total_bytes = MAX(b->total_bytes, 1),
-                                .usable_bytes = b->usable_bytes};
+    struct placement_dir dir = {.account = model_broker_account(b)};
     return (struct placement_broker){.id = b->id,
                                      .rack = b->rack,
                                      .alive = b->alive,
@@ -71,7 +70,7 @@ struct planning planning_of(const struct model *m, struct arena *arena)
         }
     }
     out.cluster = (struct placement_cluster){out.brokers, m->broker_count, out.partitions, count,
-                                             .reserve_percent = PLACEMENT_RESERVE_PERCENT};
+                                             .reserve_percent = DISK_START_PERCENT};
     return out;
 }
 

@@ -17,6 +17,7 @@
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/node_fixture.h"
+#include "broker/log/dir/dir_account.h"
 
 enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };
 
@@ -974,7 +975,7 @@ static void test_relief_counts_replicas_that_await_deletion(void **state)
     AWAIT(started_count > 0);
     AWAIT(describe()->goals.count == 0);
     assert_in_range(replicas_on(2), 4, 6);
-    AWAIT(log_dir_deleted_bytes(node(1)->broker->dirs[0]) == 0);
+    AWAIT(dir_account_of(node(1)->broker->dirs[0]).reclaimable_bytes == 0);
 }
 
 static void test_reserves_space_for_growth(void **state)

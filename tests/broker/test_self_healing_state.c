@@ -424,7 +424,8 @@ static void test_heartbeats_report_space_and_progress(void **state)
     const struct broker_usage *usage = disk_usage_of(&controller()->disk_usage, &broker);
     assert_in_range(replica_sizes_find(&usage->moving, &topic()->id, 0), RATE, 3 * RATE);
     assert_int_equal(usage->dir_count, 1);
-    assert_in_range(usage->dirs[0].free_bytes, 1, usage->dirs[0].total_bytes - RATE);
+    assert_in_range(usage->dirs[0].account.free_bytes, 1,
+                    usage->dirs[0].account.total_bytes - RATE);
     broker.epoch++;
     assert_null(disk_usage_of(&controller()->disk_usage, &broker));
 }

@@ -56,7 +56,9 @@ FAULTS = {
     'BackupOverdue': {'barnabas_backup_overdue_partitions{topic="t"}': ('_', '1+0')},
     'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
-    'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
+    'WaitingForDiskSpace': {'barnabas_log_dir_waiting_bytes': ('0+0', '5+0')},
+    'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('5+0', '5+0'), 'barnabas_log_dir_reclaimable_bytes': ('15+0', '0+0'),
+                     'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
     'SelfHealingBlocked': {'barnabas_self_healing_goals{trigger="drain",state="blocked"}': ('0+0', '1+0')},
     'RebuildProposed': {'barnabas_self_healing_goals{trigger="rebuild",state="proposed"}': ('0+0', '1+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')

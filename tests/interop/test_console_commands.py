@@ -487,7 +487,8 @@ def compare_slow_views(s):
     for view, expected in complete.items():
         done = s.console('--format json --sample 0 --timeout 3', *view_command(view))
         if done.returncode == 0 and done.stderr == '':
-            s.same('%s with a short timeout' % view, done.stdout.count('null'), expected.count('null'))
+            s.same('%s with a short timeout' % view, *(len(re.findall(r'(?<!"full_in_ms": )(?<!"full_in_ms":)null', text))
+                                                       for text in (done.stdout, expected)))
     s.compare(nothing, s.committed, ('group reset @ 3 slow', 'groups --reset-offsets --execute --group @ --topic slow --to-offset 3'))
     s.compare(nothing, lambda name: len(s.layout(name)), ('topic create @ 3', 'topics --create --topic @ --partitions 3'))
     s.servers.proxies[1].delay_s = 0

@@ -12,7 +12,7 @@ program(sim
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
     workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
-    checkers/exemptions.c checkers/hung_disk.c checkers/elections.c checkers/store_recovery.c workloads/offline_partitions.c
+    checkers/exemptions.c checkers/disk_account.c checkers/hung_disk.c checkers/elections.c checkers/store_recovery.c workloads/offline_partitions.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
     checkers/lost_records.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c

@@ -17,6 +17,7 @@
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/transactions.h"
+#include "tests/sim/checkers/disk_account.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
@@ -520,7 +521,8 @@ static bool recovery_complete(void *ctx)
     run->next_convergence_check_us = sim_now_us(run->sim) + CONVERGENCE_CHECK_US;
     const struct actor *actor = unfinished(run);
     run->producers_done = run->producers_done || actor == NULL || !actor->ops->writes;
-    return actor == NULL && checker_converged(run->checker, NULL, 0);
+    return actor == NULL && checker_converged(run->checker, NULL, 0) &&
+           disk_accounts_match(run, NULL);
 }
 
 /* Runs until all workloads finish and the cluster converges. A timeout is a liveness violation. */
@@ -550,6 +552,10 @@ static void wait_for_all(struct simulation *run)
     if (!converged) {
         report_violation(&run->status, "liveness violation: %d s after the last fault, %s",
                          RECOVERY_TIMEOUT_MS / 1000, reason);
+    }
+    struct err_text text;
+    if (!disk_accounts_match(run, &text)) {
+        report_violation(&run->status, "%s", text.text);
     }
 }
 

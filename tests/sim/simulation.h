@@ -81,6 +81,10 @@ struct server {
     uint64_t data_losses;      /* How often the server has lost its disks or unsynced writes. */
     bool allows_short_timeout; /* broker.unresponsive.timeout.ms is in effect. */
     struct fencing_state fencing;
+    struct account_state {
+        unsigned protected_dirs; /* A bit for each log directory that must not refuse writes. */
+        int matched_incarnation;
+    } account; /* See checkers/disk_account.c. */
     /* The wall clock's error, in two parts (faults/clocks.c). */
     struct {
         int64_t minutes_ms;

@@ -11,6 +11,7 @@
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
+#include "broker/log/dir/dir_account.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
 
@@ -134,13 +135,16 @@ static void fill_restart_settings(struct request *request,
     }
 }
 
-static void fill_log_dir(struct request *request, const struct log_dir *dir,
+static void fill_log_dir(struct request *request, struct log_dir *dir,
                          struct describe_statistics_response_log_dir *out)
 {
     struct log_damage_stats damage = log_dir_damage_stats(dir);
     out->path = wire_str(arena_strdup(&request->arena, log_dir_path(dir)));
     out->error_code = log_dir_failed(dir) ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
     log_dir_space(dir, &out->usable_bytes, &out->total_bytes);
+    struct disk_account account = dir_account_of(dir);
+    out->account = arena_alloc(&request->arena, sizeof *out->account);
+    *out->account = (struct describe_statistics_response_account){DISK_ACCOUNT_FIELDS(account)};
     out->is_full = log_dir_full(dir);
     out->is_hung = replicas_dir_is_hung(request->api->replicas, dir);
     out->is_cordoned = api_dir_is_cordoned(request->api, dir);

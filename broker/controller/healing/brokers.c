@@ -42,12 +42,8 @@ static void observe_disks(struct healing *healing, const struct image_broker *re
         disk_usage_of(&healing->controller->disk_usage, registration);
     bool is_full = false;
     for (int32_t i = 0; usage != NULL && !registration->fenced && i < usage->dir_count; i++) {
-        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
-        if (dir->total_bytes > 0) {
-            double free_percent = 100 * ((double)dir->free_bytes + (double)dir->deleted_bytes) /
-                                  (double)dir->total_bytes;
-            is_full |= 100 - free_percent > healing->config.disk_threshold_percent;
-        }
+        is_full |= disk_account_used_percent(&usage->dirs[i].account) >
+                   healing->config.disk_threshold_percent;
     }
     broker->is_relieving = is_full || (broker->is_relieving && healing->is_relief_unfinished);
     healing->has_full_disk |= is_full;

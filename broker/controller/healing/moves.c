@@ -17,8 +17,6 @@
 enum {
     RUNNING_MAX = 2000,
     CANDIDATES_PER_STEP = 8192,
-    /* Below the reserve, so that a move that is cancelled for space does not start again. */
-    CANCEL_FREE_PERCENT = 3,
     REBUILD_RESERVE_DIVISOR = 5,
     STALL_MS = 60000,
     FETCH_BYTES = 1 << 20 /* A throttled move may wait for one fetch of each of the others. */
@@ -179,7 +177,7 @@ void moves_observe(struct healing *healing)
     }
 }
 
-/* Returns true if `bytes` more would leave less than `percent` of a log directory free. If `dir_id`
+/* Returns true if `bytes` more would leave less than `percent` of a disk available. If `dir_id`
  * is NULL, that is any directory that the broker may choose. */
 static bool lacks_space(const struct broker_usage *usage, const struct uuid *dir_id, double bytes,
                         int percent)
@@ -187,9 +185,8 @@ static bool lacks_space(const struct broker_usage *usage, const struct uuid *dir
     return usage != NULL &&
            ARRAY_ANY(dir, usage->dirs, usage->dir_count,
                      (dir_id != NULL ? uuid_equal(dir_id, &dir->id) : !dir->is_cordoned) &&
-                         dir->total_bytes > 0 &&
-                         (double)dir->free_bytes - bytes <
-                             (double)dir->total_bytes * percent / 100);
+                         disk_account_spare_bytes(&dir->account, DISK_WORK_REASSIGNMENT, percent) <
+                             bytes);
 }
 
 /* Returns true if a move that restores no copy keeps a rebuild from restoring one. The rebuild is
@@ -236,7 +233,7 @@ static const char *cancel_reason(struct healing *healing, const struct move *mov
     if (stored_table_has_drain(image, id)) {
         return "the destination is being drained";
     }
-    if (lacks_space(usage_of(healing, id), dir_id, (double)left_bytes(move), CANCEL_FREE_PERCENT)) {
+    if (lacks_space(usage_of(healing, id), dir_id, (double)left_bytes(move), DISK_CANCEL_PERCENT)) {
         return "the destination's disk is almost full";
     }
     if (delays_rebuild(healing, move, partition)) {
@@ -431,7 +428,7 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
             ? 0
             : 100 - healing->config.disk_threshold_percent;
     if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger) ||
-        lacks_space(usage, NULL, bytes, PLACEMENT_RESERVE_PERCENT) ||
+        lacks_space(usage, NULL, bytes, DISK_START_PERCENT) ||
         lacks_space(usage, NULL, 0, free_percent)) {
         return VERDICT_DISCARD;
     }

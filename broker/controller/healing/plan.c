@@ -21,11 +21,10 @@ enum {
 struct counted_broker {
     struct placement_broker input;
     const struct image_broker *registration; /* NULL if it is unregistered */
-    const struct broker_heartbeat_request_dir_space *dirs;
+    const struct dir_usage *dirs;
     int32_t replica_count;
     int32_t lost_count;
     bool is_expected_back;  /* It is in maintenance, or has been down for less than the delay. */
-    bool is_too_full;       /* A fill may not add to one of its disks. */
     struct goal_plan *goal; /* its goal among those that are being planned together, or NULL */
     UT_hash_handle hh;
 };
@@ -347,9 +346,6 @@ static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum 
         if (goal->id.broker_id != NO_BROKER) {
             struct counted_broker *broker = broker_of(job, goal->id.broker_id);
             broker->goal = goal;
-            /* Otherwise the fill would count as complete, with the broker still empty. */
-            goal->blocked[PLACEMENT_CAUSE_NO_SPACE].is_present =
-                trigger == HEALING_FILL && goal->row.cause != CAUSE_NONE && broker->is_too_full;
             if (trigger != HEALING_REBUILD || goal->row.cause == CAUSE_BROKER_DOWN) {
                 ids[input.broker_count++] = goal->id.broker_id;
             }
@@ -459,16 +455,9 @@ static void add_broker(struct plan_job *job, const struct image_broker *registra
         size_t count = (size_t)usage->dir_count;
         struct placement_dir *dirs = arena_array(&job->arena, count, sizeof *dirs);
         for (size_t i = 0; i < count; i++) {
-            const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
-            dirs[i] = (struct placement_dir){.total_bytes = dir->total_bytes,
-                                             .usable_bytes = dir->free_bytes,
-                                             .deleted_bytes = dir->deleted_bytes,
-                                             .cordoned = dir->is_cordoned,
-                                             .relieving = observed->is_relieving};
-            int free_percent = 100 - job->cluster.threshold_percent + PLACEMENT_HYSTERESIS_PERCENT;
-            broker->is_too_full |=
-                !dir->is_cordoned && dir->total_bytes > 0 &&
-                (double)dir->free_bytes * 100 < (double)dir->total_bytes * free_percent;
+            const struct dir_usage *dir = &usage->dirs[i];
+            dirs[i] =
+                (struct placement_dir){dir->account, dir->is_cordoned, observed->is_relieving};
         }
         broker->dirs = arena_dup(&job->arena, usage->dirs, count * sizeof *usage->dirs);
         broker->input.dirs = dirs;
@@ -505,7 +494,7 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
         job->has_moves |= CONTAINER_OF(node, struct move, node)->stall == OBSTACLE_NONE;
     }
     job->cluster.threshold_percent = healing->config.disk_threshold_percent;
-    job->cluster.reserve_percent = PLACEMENT_RESERVE_PERCENT;
+    job->cluster.reserve_percent = DISK_START_PERCENT;
     FOR_EACH_BROKER(registration, job->image) {
         add_broker(job, registration);
     }

@@ -90,10 +90,22 @@ static void remove_run(struct task *task, struct env_fs *fs)
     }
 }
 
+/* Lets the writes that wait for space try again. */
+static void record_removal(struct log_dir *dir, int64_t bytes)
+{
+    dir->space.removed_bytes += bytes;
+    dir->space.was_freed = true;
+    FOR_EACH(other, dir->set_aside.reviewer.dirs, dir->set_aside.reviewer.dir_count) {
+        (*other)->space.was_freed = true;
+    }
+}
+
 static void remove_finished(struct task *task)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
-    task->dir->space.removed_bytes += t->bytes;
+    if (t->bytes > 0) {
+        record_removal(task->dir, t->bytes);
+    }
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         env_warn(task->dir->env, "cannot remove %s; will retry at the next start: %s", t->path,
                  task->text.text);
@@ -153,9 +165,10 @@ void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int6
     schedule_removal(dir, path, false, bytes, delay_ms);
 }
 
-void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms)
+void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t bytes,
+                              int64_t delay_ms)
 {
-    schedule_removal(dir, path, true, 0, delay_ms);
+    schedule_removal(dir, path, true, bytes, delay_ms);
 }
 
 void dir_run_deletions_now(struct log_dir *dir)

@@ -7,6 +7,7 @@
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
 #include "broker/log/log_internal.h"
+#include "broker/log/dir/volume.h"
 
 enum {
     POLL_INTERVAL_MS = 1000,
@@ -32,7 +33,7 @@ bool disk_space_charge(struct log *log, int64_t bytes)
     struct log_dir *dir = log->dir;
     int64_t now = env_now_ms(dir->env);
     bool sample_is_stale = now - dir->space.sampled_ms >= POLL_INTERVAL_MS;
-    dir->space.free_bytes = dir->space.free_bytes > bytes ? dir->space.free_bytes - bytes : 0;
+    volume_charge(dir, bytes);
     if (log->owner.events->full == NULL || log->state != LOG_OPEN ||
         (!sample_is_stale &&
          dir->space.free_bytes >= LOW_SPACE_FACTOR * log_reserved_bytes(dir->space.total_bytes))) {

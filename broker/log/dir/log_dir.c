@@ -5,6 +5,7 @@
 #include "broker/log/dir/missing_logs.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/dir/volume.h"
 
 const char *const dir_checkpoint_names[CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",
@@ -130,11 +131,6 @@ void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *tota
     *total_bytes = dir->space.total_bytes;
 }
 
-int64_t log_dir_deleted_bytes(const struct log_dir *dir)
-{
-    return dir->space.deleted_bytes;
-}
-
 bool log_dir_failed(const struct log_dir *dir)
 {
     return dir->failed;
@@ -216,10 +212,7 @@ void dir_entry_clear_manifest(struct dir_entry *entry)
 
 void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes)
 {
-    dir->space.free_bytes = free_bytes;
-    dir->space.total_bytes = total_bytes;
-    dir->space.deleted_bytes -= dir->space.removed_bytes;
-    dir->space.removed_bytes = 0;
+    volume_record_space(dir, free_bytes, total_bytes);
     dir->space.sampled_ms = env_now_ms(dir->env);
     if (free_bytes < set_aside_margin_bytes(total_bytes)) {
         set_aside_reclaim(dir, 0);

@@ -125,6 +125,21 @@ struct disk_space {
     struct env_timer poll_timer;
 };
 
+/* This directory's part of its disk's account (dir_account.c). */
+struct dir_account {
+    int64_t live_bytes;
+    int64_t overhead_bytes;
+    int64_t count_after_ms; /* Until this monotonic time, those two are not counted again. */
+    int64_t future_bytes;   /* copied by moves from other directories */
+    int64_t promised_bytes;
+    int64_t reassigned_bytes;
+    int64_t waiting_bytes;
+    struct space_sample {
+        int64_t at_ms;
+        double available_bytes;
+    } samples[2]; /* the older one first */
+};
+
 /* Schedules the writes of a log directory's offset checkpoint files. Each request for a write gets
  * a sequence number, so that the requester can wait until its write is on disk. */
 struct dir_checkpoints {
@@ -248,6 +263,7 @@ struct log_dir {
     struct intern_table shared; /* topic names, configs and callbacks */
     struct file_cache files;
     struct batch_cache *batch_cache; /* shared with the other directories; may be NULL */
+    struct dir_account account;
     struct disk_space space;
     struct dir_set_aside set_aside;
     struct dir_checkpoints checkpoints;
@@ -304,7 +320,8 @@ void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int6
  * Worker threads only. */
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
 /* Removes a segment's .deleted files after a delay. `path` is their name without any suffix. */
-void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms);
+void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t bytes,
+                              int64_t delay_ms);
 
 void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */

@@ -14,6 +14,8 @@
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/move/move_files.h"
+#include "broker/log/dir/dir_account.h"
+#include "broker/log/dir/volume.h"
 
 enum { PAUSED_POLL_MS = 1, CREATION_POLL_MS = 100 };
 
@@ -40,6 +42,8 @@ struct log_move {
     size_t copy_index;            /* the element of files.copies that the running job works on */
     uint32_t set_aside_additions; /* that of the log, when those files were last copied */
     bool lacks_set_aside;
+    struct disk_claim space;
+    int64_t counted_bytes; /* its part of the destination's future_bytes */
     struct move_files files;
     struct dir_entry *entry; /* the partition's reserved entry in the destination, or NULL */
     uint64_t checkpoint;     /* the destination's checkpoint write that includes `entry` */
@@ -58,6 +62,8 @@ void log_move_free(struct log_move *move)
 {
     struct move_files *files = &move->files;
     struct env *env = move->destination->env;
+    dir_account_release(&move->space);
+    move->destination->account.future_bytes -= move->counted_bytes;
     arbiter_release(move->log, &move->switch_claim);
     arbiter_release(move->log, &move->copy_claim);
     arbiter_release(move->log, &move->claim);
@@ -127,7 +133,7 @@ static enum err check_interrupted(const struct log_move *move, struct err_text *
     if (move->log->failed) {
         return ERR_FAIL(text, ERR_IO, "the replica is offline");
     }
-    if (destination->failed || destination->space.full) {
+    if (destination->failed || log_dir_full(destination)) {
         err_set(text, "%s is %s", destination->path, destination->failed ? "offline" : "full");
         return destination->failed ? ERR_IO : ERR_NO_SPACE;
     }
@@ -216,8 +222,45 @@ static void submit(struct log_move *move, move_job *run, void (*succeeded)(struc
                 move->phase == MOVE_CREATING ? move->destination->bulk_queue : move->queue);
 }
 
+/* Updates the destination's account. Returns true if the rest of the log fits there. */
+static bool claim_space(struct log_move *move)
+{
+    struct log_dir *dir = move->destination;
+    int64_t added_bytes = log_move_copied_bytes(move) - move->counted_bytes;
+    move->counted_bytes += added_bytes;
+    dir->account.future_bytes += added_bytes;
+    volume_charge(dir, added_bytes);
+    bool was_waiting = move->space.is_waiting;
+    bool fits = dir_account_claim(&move->space, dir, DISK_WORK_MOVE, 0,
+                                  move->log->bytes - move->counted_bytes);
+    if (!fits && !was_waiting) {
+        env_warn(dir->env,
+                 "%s: the move to %s waits for disk space; free some there, or cancel the move",
+                 move->log->name, dir->path);
+    }
+    return fits;
+}
+
+/* Unlike an append, a copy cannot repeat a failed write, so it reclaims the space beforehand. Each
+ * log directory can have one step of a move in flight. */
+static bool awaits_reclaim(const struct log_move *move)
+{
+    struct log_dir *dir = move->destination;
+    struct disk_account account = dir_account_of(dir);
+    int64_t bytes = MIN(account.promised_bytes,
+                        (int64_t)LOG_MOVE_STEP_MAX_BYTES * dir->set_aside.reviewer.dir_count);
+    if (account.reclaimable_bytes == 0 ||
+        account.free_bytes >= bytes + 2 * account.reserved_bytes) {
+        return false;
+    }
+    set_aside_reclaim(dir, bytes);
+    disk_space_refresh(dir);
+    return true;
+}
+
 static void on_created(struct log_move *move)
 {
+    (void)claim_space(move);
     move->phase = MOVE_COPYING;
     move->events->copied(move->ctx, 0);
 }
@@ -241,6 +284,7 @@ static void on_segment_copied(struct log_move *move)
     int64_t bytes = files->segment.bytes - files->copies[move->copy_index].bytes;
     files->copies[move->copy_index] = files->segment;
     move->caught_up = !files->segment_flushed && files->segment.bytes == files->segment_bytes;
+    (void)claim_space(move);
     move->events->copied(move->ctx, bytes);
 }
 
@@ -485,6 +529,9 @@ bool log_move_continue(struct log_move *move, int64_t max_bytes)
     }
     if (check_interrupted(move, &text) != ERR_NONE) {
         env_post(log->dir->env, &move->wake);
+        return false;
+    }
+    if (!claim_space(move) || awaits_reclaim(move)) {
         return false;
     }
     if (move->copy_claim.access == ACCESS_NONE) {

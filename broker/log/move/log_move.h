@@ -27,7 +27,7 @@ struct log_move *log_move_start(struct log *log, struct log_dir *destination,
                                 const struct log_move_events *events, void *ctx);
 /* Copies about `max_bytes` more, and at least one batch, and switches directories if the copy has
  * then caught up. Returns true if copying is under way, including from an earlier call. Returns
- * false if the move is waiting, for example for a truncation; the caller tries again later. */
+ * false if the move is waiting, for example for disk space; the caller tries again later. */
 bool log_move_continue(struct log_move *move, int64_t max_bytes);
 /* Removes the copy and ends the move. A move that is already renaming directories completes. */
 void log_move_cancel(struct log_move *move);

@@ -85,7 +85,7 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
     return e;
 }
 
-/* The copy leaves twice the reserved space, so that the destination's own logs keep working. */
+/* Another program may have filled the disk since the account was last measured. */
 static enum err check_free_space(const struct move_files *files, struct env_fs *fs, size_t bytes,
                                  struct err_text *text)
 {
@@ -93,7 +93,7 @@ static enum err check_free_space(const struct move_files *files, struct env_fs *
     int64_t total_bytes = 0;
     enum err e = env_fs_space(fs, files->destination_dir, &free_bytes, &total_bytes, text);
     if (e == ERR_NONE && total_bytes > 0 &&
-        free_bytes - (int64_t)bytes < 2 * log_reserved_bytes(total_bytes)) {
+        free_bytes - (int64_t)bytes < log_reserved_bytes(total_bytes)) {
         err_set(text, "%s has only %lld bytes free", files->destination_dir, (long long)free_bytes);
         return ERR_NO_SPACE;
     }

@@ -5,6 +5,7 @@
  * that holds the most on the volume loses its oldest held log, so that one tenant cannot end
  * another's undelete. */
 #include "broker/log/log_internal.h"
+#include "broker/log/dir/volume.h"
 
 struct measure_task {
     struct task task;
@@ -22,11 +23,8 @@ struct victim {
 /* Returns the next active directory on the volume of `dir`, or NULL. *index starts as 0. */
 static struct log_dir *next_on_volume(struct log_dir *dir, int *index)
 {
-    const struct set_aside_reviewer *reviewer = &dir->set_aside.reviewer;
-    while (*index < MAX(reviewer->dir_count, 1)) {
-        struct log_dir *other = reviewer->dir_count > 0 ? reviewer->dirs[*index] : dir;
-        ++*index;
-        if (other->set_aside.volume_id == dir->set_aside.volume_id && set_aside_is_active(other)) {
+    for (struct log_dir *other; (other = volume_next_dir(dir, index)) != NULL;) {
+        if (set_aside_is_active(other)) {
             return other;
         }
     }
@@ -103,6 +101,11 @@ static bool erase_victim(struct victim victim)
     return set_aside_erase(victim.dir, item, "its disk space is needed");
 }
 
+static bool has_deleted_files(const struct log_dir *dir)
+{
+    return dir->space.deleted_bytes > dir->space.removed_bytes;
+}
+
 static void measure_run(struct task *task, struct env_fs *fs)
 {
     struct measure_task *t = CONTAINER_OF(task, struct measure_task, task);
@@ -123,8 +126,7 @@ static void measure_finished(struct task *task)
     bool lacks_space =
         must_erase || t->free_bytes < wanted_bytes + set_aside_margin_bytes(t->total_bytes);
     struct victim victim = choose_victim(dir);
-    if (task_handle_write_error(task, "measure the free space of") || !lacks_space ||
-        victim.item == NULL) {
+    if (task_handle_write_error(task, "measure the free space of") || !lacks_space) {
         return;
     }
     /* The next measurement follows the removal in its queue, so that no more is erased than needed.
@@ -134,11 +136,14 @@ static void measure_finished(struct task *task)
             start_step(other, wanted_bytes, false);
             return;
         }
-        if (!list_empty(&other->deletions)) {
+        if (has_deleted_files(other) || (victim.item != NULL && !list_empty(&other->deletions))) {
             dir_run_deletions_now(other);
-            start_step(other, wanted_bytes, must_erase);
+            start_step(other, wanted_bytes, must_erase && !has_deleted_files(other));
             return;
         }
+    }
+    if (victim.item == NULL) {
+        return;
     }
     bool has_erased = count_erased(dir) != t->erased_count || erase_victim(victim);
     start_step(victim.dir, wanted_bytes, must_erase && !has_erased);
@@ -150,8 +155,8 @@ static void start_step(struct log_dir *dir, int64_t bytes, bool must_erase)
     struct dir_set_aside *all = &dir->set_aside;
     bool has_reclaimable = false;
     FOR_EACH_ON_VOLUME(other, dir) {
-        has_reclaimable |=
-            other->set_aside.owners != NULL || !list_empty(&other->set_aside.redundant);
+        has_reclaimable |= has_deleted_files(other) || other->set_aside.owners != NULL ||
+                           !list_empty(&other->set_aside.redundant);
     }
     if (!has_reclaimable || !set_aside_is_active(dir)) {
         return;

@@ -120,7 +120,7 @@ static void drop_finished(struct task *task)
         struct segment *first = log->segments[i];
         ASSERT(first->base_offset == t->bases[i]);
         AUTO_FREE char *path = segment_path(t->task.path, first->base_offset, "");
-        dir_remove_segment_later(log->dir, path,
+        dir_remove_segment_later(log->dir, path, first->size,
                                  log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
         log_resize(log, -first->size);
         segment_free(first);

@@ -12,6 +12,7 @@
 #include "broker/server/status.h"
 #include "broker/share/share.h"
 #include "common/base/version.h"
+#include "broker/log/dir/dir_account.h"
 
 /* Returns the value of Kafka's BrokerState. */
 static int broker_state(const struct broker *broker)
@@ -177,13 +178,31 @@ static void add_journal(const struct log_dir *dir, struct samples *out)
     samples_add(out, METRIC_JOURNAL_CHECKPOINTS, labels, stats.checkpoints);
 }
 
+static void add_account(struct disk_account account, const struct labels *labels,
+                        struct samples *out)
+{
+    if (account.total_bytes < 0) {
+        return;
+    }
+    samples_add(out, METRIC_DIR_FREE, labels, account.free_bytes);
+    samples_add(out, METRIC_DIR_SIZE, labels, account.total_bytes);
+    samples_add(out, METRIC_DIR_RECLAIMABLE, labels, account.reclaimable_bytes);
+    samples_add(out, METRIC_DIR_PROMISED, labels, account.promised_bytes);
+    samples_add(out, METRIC_DIR_WAITING, labels, account.waiting_bytes);
+    samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "live"),
+                account.live_bytes);
+    samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "overhead"),
+                account.overhead_bytes);
+    samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "set_aside"),
+                account.set_aside_bytes);
+    samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "other"),
+                disk_account_other_bytes(&account));
+}
+
 static void add_log_dirs(const struct broker *broker, struct samples *out)
 {
     int offline = 0;
     for (int i = 0; i < broker->all_dir_count; i++) {
-        int64_t free_bytes;
-        int64_t total_bytes;
-        log_dir_space(broker->dirs[i], &free_bytes, &total_bytes);
         if (log_dir_failed(broker->dirs[i])) {
             offline++;
             continue;
@@ -196,10 +215,7 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
         samples_add_real(out, METRIC_DIR_STALL, labels,
                          (double)hung_disks_stall_ms(broker, i) / 1000);
         samples_add(out, METRIC_DIR_HUNG, labels, hung_disks_has_dir(broker, i));
-        if (total_bytes >= 0) {
-            samples_add(out, METRIC_DIR_FREE, labels, free_bytes);
-            samples_add(out, METRIC_DIR_SIZE, labels, total_bytes);
-        }
+        add_account(dir_account_of(broker->dirs[i]), labels, out);
     }
     samples_add(out, METRIC_OFFLINE_DIRS, NULL, offline);
 }

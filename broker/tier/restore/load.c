@@ -288,6 +288,21 @@ static void append_block(struct partition_restore *r)
                             : restore_download_segments);
 }
 
+/* Returns false, and fails the attempt, if `bytes` more do not fit on the disk. A store recovery
+ * needs no admission, because producers wait for it. */
+static bool claim_space(struct partition_restore *r, int64_t bytes)
+{
+    struct log_dir *dir = *r->target.dir;
+    if (r->ops->is_in_place || dir_account_claim(&r->space, dir, DISK_WORK_RESTORE, 0, bytes)) {
+        return true;
+    }
+    r->attempt.error = ERR_FAIL(&r->attempt.text, ERR_NO_SPACE,
+                                "waiting for disk space for %lld more bytes in %s; purge held "
+                                "topics, free other space, or delete this topic",
+                                (long long)bytes, log_dir_path(dir));
+    return false;
+}
+
 void restore_download_segments(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
@@ -304,7 +319,7 @@ void restore_download_segments(struct partition_restore *r)
     }
     if (a->next_index == a->plan.description.segments.count) {
         restore_continue(r, r->ops->complete_log);
-    } else {
+    } else if (claim_space(r, r->status.total_bytes - r->status.restored_bytes)) {
         restore_download_block(r, append_block);
     }
 }
@@ -512,6 +527,10 @@ static enum err read_tiered_plan(struct partition_restore *r, const struct remot
 void restore_load_log(struct partition_restore *restore)
 {
     bool is_tiered = log_configuration(restore->target.log)->tiered;
+    /* The space is promised while the partition waits for its turn. Only the plan can refuse. */
+    (void)dir_account_claim(
+        &restore->space, *restore->target.dir, DISK_WORK_RESTORE, 0,
+        is_tiered ? 0 : MAX(restore->status.total_bytes, 0) - log_bytes(restore->target.log));
     if (restore_take_slot(restore, is_tiered ? RESTORE_SLOT_ATTEMPT : RESTORE_SLOT_DOWNLOAD)) {
         restore_run_job(restore, is_tiered ? read_tiered_plan : read_plan, apply_plan);
     }

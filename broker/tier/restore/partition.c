@@ -190,6 +190,7 @@ static void await_topic(struct partition_restore *r)
 void restore_finish_attempt(struct partition_restore *restore)
 {
     ASSERT(restore->pending_count == 0 && restore->attempt.error == ERR_NONE);
+    dir_account_release(&restore->space);
     restore_free_attempt(restore);
     tier_reset_backoff(&restore->backoff);
     restore_continue(restore, await_topic);
@@ -273,6 +274,7 @@ void partition_restore_stop(struct partition_restore *restore)
         return;
     }
     restore->is_stopped = true;
+    dir_account_release(&restore->space);
     env_timer_cancel(restore->tier->env, &restore->timer);
     controller_request_cancel(&restore->report, restore->tier->env);
     if (!restore->has_job) { /* Otherwise release_restore_task() calls this again. */

@@ -37,6 +37,7 @@ struct restore_request {
     struct controller_request call;
     bool has_older_broker; /* It cannot read a row that has a checkpoint. */
     bool is_checked;
+    bool downloads; /* The new topic is not tiered. */
     struct claim_prefix_response claim;
     int32_t job_count;
     _Atomic bool has_ended;
@@ -181,6 +182,7 @@ static void plan_settings(struct restore_request *r, const struct backup_cluster
         r->update.configs.items[r->update.configs.count++] =
             (struct update_restore_request_config){config->name, config->value};
     }
+    r->downloads = plan.transfer == BACKUP_TRANSFER_DOWNLOAD;
     /* A partition may have been described while the topic was still tiered. */
     r->topic.is_taking_over = !r->body.borrow && plan.transfer != BACKUP_TRANSFER_BORROW;
 }
@@ -290,6 +292,11 @@ static void check_source_partitions(void *task, struct env_fs *fs)
         job->error =
             restore_plan_partition(&call, &r->topic, i, from_offset, &plan, &arena, &job->text);
         job->extends_points |= plan.is_extended;
+        if (job->error == ERR_NONE && (r->downloads || !plan.description.is_tiered)) {
+            r->update.partition_bytes.items[i] =
+                ARRAY_SUM(int64_t, segment, plan.description.segments.items,
+                          plan.description.segments.count, segment->size_bytes);
+        }
         job->max_leader_epoch = MAX(job->max_leader_epoch, plan.description.leader_epoch);
         job->next_producer_id = MAX(job->next_producer_id, plan.next_producer_id);
     }
@@ -337,6 +344,9 @@ static void on_creation_response(void *ctx, const void *body)
     const struct update_restore_response *in = body;
     if (in->error_code == KAFKA_NONE && !in->is_repeated && !r->is_checked) {
         r->is_checked = true;
+        r->update.partition_bytes.count = r->topic.partition_count;
+        r->update.partition_bytes.items =
+            arena_array(&r->arena, (size_t)r->topic.partition_count, sizeof(int64_t));
         start_request_jobs(r, &ops, RESTORE_CHECK_JOBS);
         return;
     }

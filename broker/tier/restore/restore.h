@@ -32,6 +32,7 @@ struct restore_target {
     void (*opened)(void *replica); /* The topic has reached RESTORE_DONE. */
     /* Returns unclean.leader.election.enable. A store recovery calls only this and log_changed. */
     bool (*accepts_loss)(void *replica);
+    struct log_dir *const *dir; /* The directory of the log, which a move can change. */
 };
 
 /* Does a leader's part of a restore, and later of a take-over, for one leader epoch. Returns NULL

@@ -6,6 +6,7 @@
 #include "broker/tier/restore/restore.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/backup_description.h"
+#include "broker/log/dir/dir_account.h"
 
 /* What one partition will contain. */
 struct restore_plan {
@@ -80,6 +81,7 @@ struct partition_restore {
     restored_topic topic;
     restored_partition status;
     struct restore_attempt attempt;
+    struct disk_claim space;
     restore_step *step; /* Runs once nothing is pending, and is repeated until it names another. */
     restore_step *retry_step;
     int64_t step_since_ms;

@@ -25,7 +25,11 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     total_bytes int64 0-  # of the volume; -1 until the broker has measured it
     free_bytes int64 0-
     is_cordoned bool 0-  # by cordoned.log.dirs, and not by a drain
-    deleted_bytes int64 0-  # of deleted replicas whose space is not free yet
+    reclaimable_bytes int64 0-  # for this field and the next four, see common/base/disk_account.h
+    reserved_bytes int64 0- tag 10210 0- ignorable
+    promised_bytes int64 0- tag 10211 0- ignorable
+    reassigned_bytes int64 0- tag 10212 0- ignorable
+    volume int64 0- tag 10213 0- ignorable
   replica_sizes []replica_size 0- tag 10121 0- ignorable
     topic_id uuid 0-
     partition int32 0-

@@ -46,3 +46,14 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       conflict_partition int32 2-
       conflict_first_offset int64 2-
       conflict_next_offset int64 2-
+    account account 2- null 2- tag 10210 2- default null ignorable  # See common/base/disk_account.h. Present with `integrity`.
+      live_bytes int64 2-
+      overhead_bytes int64 2-
+      set_aside_bytes int64 2-
+      reclaimable_bytes int64 2-
+      reserved_bytes int64 2-
+      promised_bytes int64 2-
+      reassigned_bytes int64 2-
+      waiting_bytes int64 2-
+      growth_bytes_per_hour int64 2-
+      volume int64 2-

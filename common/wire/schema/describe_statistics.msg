@@ -69,6 +69,17 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       pending_io_ms int64 0-  # The age of the oldest unfinished write or sync, or 0.
       damage_events int64 0-  # Damaged ranges found, repaired or skipped. See DescribeLogDirs.
       is_hung bool 0- tag 0 0-  # Writes have not completed for log.dir.hang.timeout.ms.
+      account account 0- null 0- tag 10210 0- default null ignorable  # See common/base/disk_account.h.
+        live_bytes int64 0-
+        overhead_bytes int64 0-
+        set_aside_bytes int64 0-
+        reclaimable_bytes int64 0-
+        reserved_bytes int64 0-
+        promised_bytes int64 0-
+        reassigned_bytes int64 0-
+        waiting_bytes int64 0-
+        growth_bytes_per_hour int64 0-
+        volume int64 0-
     remote_storage remote_storage 0- null 0- tag 0 0- default null  # Null without tiered storage.
       # The uptime_ms since which the object store, or __remote_log_metadata, has failed, or -1.
       failing_since_ms int64 0-

@@ -65,6 +65,7 @@ response fetch_response versions 4-18 flexible 12- key 1
       removed_offset int64 12- tag 10011 12- ignorable
       lowest_clean_offset int64 12- tag 10012 12- ignorable
       lowest_in_sync_clean_offset int64 12- tag 10013 12- ignorable
+      remaining_bytes int64 12- tag 10210 12- ignorable  # for a follower that is behind, the size of the local log after these records
   node_endpoints []node_endpoint 16- tag 0 16-
     node_id int32 16-
     host string 16-

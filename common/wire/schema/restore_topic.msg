@@ -8,6 +8,7 @@
 #   RESOURCE_NOT_FOUND         the source has no such topic
 #   CORRUPT_MESSAGE            an object is missing, damaged or foreign, and on_gap is RESTORE_GAP_FAIL
 #   KAFKA_STORAGE_ERROR        the store failed
+#   POLICY_VIOLATION           a broker lacks the disk space
 #   THROTTLING_QUOTA_EXCEEDED  the broker is busy with other such requests; try again
 #   UNSUPPORTED_VERSION        the cluster has a node of Apache Kafka or of an older release
 #   TOPIC_ALREADY_EXISTS, and the other errors of CreateTopics

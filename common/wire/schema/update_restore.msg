@@ -14,6 +14,7 @@ request update_restore_request versions 0 flexible 0- key 20012
   configs []config 0-
     name string 0-
     value string 0-
+  partition_bytes []int64 0- tag 10210 0-  # What each partition will download. Empty if unknown.
 response update_restore_response versions 0 flexible 0- key 20012
   error_code int16 0-
   error_message string 0- null 0- default null

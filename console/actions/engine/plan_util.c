@@ -4,6 +4,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
+#include "console/model/dir_contents.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {
@@ -107,7 +108,9 @@ bool action_has_target_replicas(const struct model_partition *p, struct action_b
 
 bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes)
 {
-    return model_known(b->usable_bytes) && model_known(bytes) && bytes > b->usable_bytes;
+    struct disk_account account = model_broker_account(b);
+    return bytes > 0 &&
+           (double)bytes > disk_account_spare_bytes(&account, DISK_WORK_MOVE, DISK_START_PERCENT);
 }
 
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b)

@@ -68,7 +68,7 @@ static void add_move(struct planner *p, struct replica_location at, const struct
     *planned = model_sum(model_sum(*planned, row->size_bytes), 1);
     const char *problem = to->error != NULL ? "is offline"
                           : to->cordoned    ? "is cordoned; uncordon it first"
-                          : model_known(to->usable_bytes) && *planned > to->usable_bytes
+                          : model_dir_spare_bytes(p->broker, to, p->planned_bytes) < 0
                               ? "has too little free space"
                               : NULL;
     if (problem != NULL && p->obstacle == NULL) {

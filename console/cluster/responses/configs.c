@@ -326,6 +326,10 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     to->cordoned = dir->is_cordoned;
     to->total_bytes = model_or_unknown(dir->total_bytes);
     to->usable_bytes = model_or_unknown(dir->usable_bytes);
+    if (dir->account != NULL) {
+        to->account = arena_alloc(&draft->arena, sizeof *to->account);
+        *to->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
+    }
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
         FOR_EACH_ITEM(p, dir->topics.items[i].partitions) {
@@ -390,8 +394,6 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
 static void read_log_dir(struct model *draft, struct model_broker *b,
                          const struct describe_log_dirs_response_result *dir, int64_t now_ms)
 {
-    b->total_bytes = model_sum(b->total_bytes, model_or_unknown(dir->total_bytes));
-    b->usable_bytes = model_sum(b->usable_bytes, model_or_unknown(dir->usable_bytes));
     FOR_EACH_ITEM(t, dir->topics) {
         LOCAL_ARENA(scratch);
         const char *name = wire_str_dup(&scratch, t->name);
@@ -435,6 +437,9 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
         if (r->results.items[i].error_code == KAFKA_NONE) {
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }
+    }
+    if (!denied) {
+        model_broker_sum_disks(b);
     }
     apply_part_status(draft, MODEL_LOG_DIRS, "DescribeLogDirs", r->error_code, now_ms);
 }

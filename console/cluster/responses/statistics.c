@@ -6,6 +6,7 @@
 #include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
 #include "console/model/group_type.h"
+#include "console/model/dir_contents.h"
 
 struct page {
     struct model *draft;
@@ -121,7 +122,6 @@ bool apply_log_dir_statistics(struct model_broker *broker,
                               int64_t *damage_events)
 {
     bool same = from->log_dirs.count == broker->dir_count;
-    int64_t usable_bytes = MODEL_UNKNOWN;
     *damage_events = 0;
     for (int32_t i = 0; i < from->log_dirs.count; i++) {
         const struct describe_statistics_response_log_dir *dir = &from->log_dirs.items[i];
@@ -133,10 +133,14 @@ bool apply_log_dir_statistics(struct model_broker *broker,
         if (same && d->error == NULL) {
             same = d->total_bytes == model_or_unknown(dir->total_bytes) && d->future == 0;
             d->usable_bytes = model_or_unknown(dir->usable_bytes);
-            usable_bytes = model_sum(usable_bytes, d->usable_bytes);
+            if (d->account != NULL && dir->account != NULL) {
+                *d->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
+            }
         }
     }
-    broker->usable_bytes = same ? usable_bytes : broker->usable_bytes;
+    if (same) {
+        model_broker_sum_disks(broker);
+    }
     return same;
 }
 

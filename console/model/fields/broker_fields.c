@@ -3,6 +3,7 @@
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
+#include "console/model/dir_contents.h"
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
@@ -135,6 +136,45 @@ struct field_table integrity_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct disk_account
+static struct field_table account_fields = TABLE(
+    {0, AT(total_bytes), FIELD_NUMBER},
+    {0, AT(free_bytes), FIELD_NUMBER},
+    {1, AT(live_bytes), FIELD_QUANTITY,
+        JSON("account.live_bytes", BYTES, "The broker's replicas on the disk")},
+    {2, AT(overhead_bytes), FIELD_QUANTITY,
+        JSON("account.overhead_bytes", BYTES, "The journal, the metadata log and the indexes")},
+    {3, AT(set_aside_bytes), FIELD_QUANTITY,
+        JSON("account.set_aside_bytes", BYTES, "Set-aside data that a full disk does not erase")},
+    {4, AT(reclaimable_bytes), FIELD_QUANTITY,
+        JSON("account.reclaimable_bytes", BYTES, "Data that is erased when its space is needed")},
+    {5, AT(reserved_bytes), FIELD_QUANTITY},
+    {6, AT(promised_bytes), FIELD_QUANTITY,
+        JSON("account.promised_bytes", BYTES, "What running moves and restores will write")},
+    {7, AT(reassigned_bytes), FIELD_QUANTITY},
+    {8, AT(waiting_bytes), FIELD_QUANTITY,
+        JSON("account.waiting_bytes", BYTES, "The same for those that wait for space")},
+    {9, AT(growth_bytes_per_hour), FIELD_QUANTITY},
+    {10, AT(volume), FIELD_QUANTITY,
+        JSON("account.volume", ID, "Equal for a broker's directories on one disk")},
+);
+#undef OWNER
+
+static struct field_value get_dir_other(const struct field_source *at)
+{
+    struct disk_account account = model_dir_account(at->item);
+    return value_number(account.total_bytes > 0 ? disk_account_other_bytes(&account)
+                                                : MODEL_UNKNOWN);
+}
+
+static struct field_value get_dir_full_in(const struct field_source *at)
+{
+    const struct model_dir *d = at->item;
+    struct disk_account account = model_dir_account(d);
+    int64_t in_ms = disk_account_full_in_ms(&account);
+    return value_number(d->account == NULL ? MODEL_UNKNOWN : in_ms < 0 ? MODEL_NONE : in_ms);
+}
+
 #define OWNER struct model_dir /* Its parent is a model_broker. */
 GETTER(get_dir_broker, PARENT(model_broker)->id)
 GETTER(get_dir_scrub, value_object(it->integrity))
@@ -155,6 +195,12 @@ struct field_table dir_fields = TABLE(
         JSON("damage", SECTION, "`null` for Apache Kafka and for an offline directory")},
     {DERIVED(get_dir_scrub), .of = &integrity_fields,
         JSON("scrub", SECTION, "`null` if `damage` is")},
+    {DERIVED(get_dir_other),
+        JSON("disk_other_bytes", BYTES, "Used space that the broker does not account for")},
+    {DERIVED(get_dir_full_in),
+        OUTPUT("full_in_ms", ESTIMATE, "full in", "Time until the disk is full, if within a year")},
+    {20, AT(account), FIELD_OPTIONAL, .of = &account_fields,
+        JSON("account", SECTION, "The whole disk; `null` for Apache Kafka and release 0.10.0")},
     {0, LIST(contents, content_count), .of = &dir_replica_fields},
 );
 #undef OWNER

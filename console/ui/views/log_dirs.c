@@ -5,13 +5,42 @@
 #include "console/model/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
+#include "console/model/dir_contents.h"
+
+enum { BAR_CELLS = 10 };
+
+/* Draws the data that stays, and then the set-aside, promised, reclaimable and free space. */
+static void draw_bar(const struct disk_account *a, char out[TEXT_MAX])
+{
+    double total = (double)a->total_bytes;
+    double used = total - disk_account_available_bytes(a);
+    const struct {
+        double end;
+        const char *symbol;
+    } parts[] = {{used - (double)a->set_aside_bytes, text_is_utf8() ? METER_FILLED : "#"},
+                 {used, "s"},
+                 {used + (double)a->promised_bytes, "+"},
+                 {used + (double)a->promised_bytes + (double)a->reclaimable_bytes, "r"},
+                 {total, text_is_utf8() ? METER_EMPTY : "."}};
+    out[0] = '\0';
+    for (int i = 0, part = 0; i < BAR_CELLS; i++) {
+        while (parts[part].end < total * (i + 0.5) / BAR_CELLS) {
+            part++;
+        }
+        text_add(out, "%s", parts[part].symbol);
+    }
+}
 
 static void used_value(const struct row *row, struct cell *c)
 {
     const struct model_dir *d = row->item;
     int64_t percent = model_dir_used_percent(d);
     cell_number(c, percent);
-    meter_with_percent(percent, 100, 8, c->text);
+    if (model_known(percent)) {
+        struct disk_account account = model_dir_account(d);
+        draw_bar(&account, c->text);
+        text_add(c->text, " %3d%%", (int)percent);
+    }
     c->style = model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ? STYLE_CRITICAL : STYLE_NORMAL;
 }
 
@@ -70,6 +99,10 @@ static void state_value(const struct row *row, struct cell *c)
         return;
     }
     bool damaged = count_damaged(d) > 0;
+    if (!full && !damaged && model_reason_of_dir(MODEL_REASON_SPACE_WAIT, d)) {
+        cell_styled(c, STYLE_WARNING, "copy waits for space");
+        return;
+    }
     cell_text(c, d->error != NULL ? d->error
                  : full           ? (d->cordoned ? "full, cordoned" : "full")
                  : damaged        ? (d->cordoned ? "damaged, cordoned" : "damaged")
@@ -80,14 +113,26 @@ static void state_value(const struct row *row, struct cell *c)
                                                    : STYLE_GOOD;
 }
 
+static const void *account_of(const struct row *row)
+{
+    return ((const struct model_dir *)row->item)->account;
+}
+
 static const struct column columns[] = {
     {FIELD(dir, "broker"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(dir, "directory"), 16, 60, TEXT_NAME, 0},
-    {FIELD(dir, "replicas"), 8, 0, TEXT_RIGHT, 0},
+    {FIELD(dir, "replicas"), 8, 0, TEXT_RIGHT, 3},
     {FIELD(dir, "moving_in"), 9, 0, TEXT_RIGHT, 5},
     {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT, 0},
     {FIELD(dir, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 1},
-    {"used", 5, 0, TEXT_RIGHT, 2, .value = used_value},
+    {"used", 5, 0, TEXT_RIGHT, 1, .value = used_value},
+    {FIELD(dir, "full_in_ms"), 7, 0, TEXT_RIGHT, 2},
+    {"set aside", 9, 0, TEXT_RIGHT, 8, .item = account_of,
+     SHOW(disk_account, set_aside_bytes, BYTES)},
+    {"reclaimable", 11, 0, TEXT_RIGHT, 5, .item = account_of,
+     SHOW(disk_account, reclaimable_bytes, BYTES)},
+    {"promised", 9, 0, TEXT_RIGHT, 9, .item = account_of,
+     SHOW(disk_account, promised_bytes, BYTES)},
     {"scrubbed", 8, 0, TEXT_RIGHT, 3, .value = scrubbed_value},
     {"last scrub", 10, 0, TEXT_RIGHT, 7, .value = last_scrub_value},
     {"damaged", 7, 0, TEXT_RIGHT, 6, .value = damaged_value},
@@ -107,9 +152,29 @@ static void load(struct view *v)
     }
 }
 
+static void details(UNUSED const struct view *v, const struct row *row, struct view_head *out)
+{
+    const struct model_dir *d = row != NULL ? row->item : NULL;
+    if (d == NULL || d->account == NULL) {
+        return;
+    }
+    struct disk_account a = model_dir_account(d);
+    HEAD_LINE(out, STYLE_NORMAL, "the disk of %s, %s", TEXT_SAFE(d->path),
+              TEXT_SIZE(a.total_bytes));
+    HEAD_LINE(out, STYLE_NORMAL, "%s live, %s overhead, %s other files, %s set aside (s)",
+              TEXT_SIZE(a.live_bytes), TEXT_SIZE(a.overhead_bytes),
+              TEXT_SIZE(disk_account_other_bytes(&a)), TEXT_SIZE(a.set_aside_bytes));
+    HEAD_LINE(out, STYLE_NORMAL, "%s reclaimable (r) and %s free, of which %s promised (+)",
+              TEXT_SIZE(a.reclaimable_bytes), TEXT_SIZE(a.free_bytes), TEXT_SIZE(a.promised_bytes));
+    if (a.waiting_bytes > 0) {
+        HEAD_LINE(out, STYLE_WARNING, "moves or restores of %s wait for space",
+                  TEXT_SIZE(a.waiting_bytes));
+    }
+}
+
 DEFINE_ROW_TEST(has_problem, struct model_dir,
                 it->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, it) ||
-                    count_damaged(it) > 0)
+                    model_reason_of_dir(MODEL_REASON_SPACE_WAIT, it) || count_damaged(it) > 0)
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
@@ -118,6 +183,7 @@ const struct view_ops view_log_dirs = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,
+    .details = details,
     .opens = VIEW_DIR_REPLICAS,
     .has_problem = has_problem,
 };

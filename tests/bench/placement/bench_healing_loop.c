@@ -223,8 +223,9 @@ static void send_heartbeat(int id)
 {
     struct broker *b = &brokers[id];
     const struct placement_dir *dir = layout.dirs[id];
-    struct broker_heartbeat_request_dir_space space = {
-        .id = dir_of(id), .total_bytes = dir->total_bytes, .free_bytes = dir->usable_bytes};
+    struct broker_heartbeat_request_dir_space space = {.id = dir_of(id),
+                                                       .total_bytes = dir->account.total_bytes,
+                                                       .free_bytes = dir->account.free_bytes};
     struct broker_heartbeat_request request;
     wire_defaults(&wire_broker_heartbeat_request, &request);
     request.broker_id = id;
@@ -384,7 +385,7 @@ static void start_cluster(int topic_size)
                                           .size_doublings = 10});
     for (int id = 0; id < MAX_BROKERS; id++) {
         struct placement_dir *d = layout.dirs[id];
-        fixture_resize_dir(d, id % 10 == 0 ? -d->usable_bytes / 9 * 10 : INT64_C(3) << 40);
+        fixture_resize_dir(d, id % 10 == 0 ? -d->account.free_bytes / 9 * 10 : INT64_C(3) << 40);
         register_broker(id);
         send_heartbeat(id);
     }

@@ -46,7 +46,7 @@ static void build(int racks, int topic_size, bool ignores_racks)
                                      .ignores_racks = ignores_racks});
     for (int b = 0; b < MAX_BROKERS; b++) {
         struct placement_dir *d = &f.dirs[b][0];
-        fixture_resize_dir(d, b % 10 == 0 ? -d->usable_bytes / 9 * 10 : INT64_C(3) << 40);
+        fixture_resize_dir(d, b % 10 == 0 ? -d->account.free_bytes / 9 * 10 : INT64_C(3) << 40);
     }
     for (int i = 0; i < PARTITIONS; i++) {
         f.partitions[i].selected = true;

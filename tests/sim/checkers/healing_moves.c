@@ -513,10 +513,10 @@ static int reported_percent(const struct controller *controller, int32_t id)
         broker != NULL ? disk_usage_of(&controller->disk_usage, broker) : NULL;
     int least = 0;
     for (int32_t i = 0; usage != NULL && i < usage->dir_count; i++) {
-        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
-        int percent = dir->total_bytes > 0
-                          ? (int)(100 - 100 * (double)dir->free_bytes / (double)dir->total_bytes)
-                          : 0;
+        const struct disk_account *dir = &usage->dirs[i].account;
+        double available = (double)dir->free_bytes + (double)dir->reclaimable_bytes;
+        int percent =
+            dir->total_bytes > 0 ? (int)(100 - 100 * available / (double)dir->total_bytes) : 0;
         least = i == 0 || percent < least ? percent : least;
     }
     return least;

@@ -19,6 +19,7 @@
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
+#include "tests/sim/checkers/disk_account.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 
@@ -542,6 +543,7 @@ void checker_step(struct checker *checker)
     struct simulation *run = checker->u;
     checker_step_metadata(checker);
     for (int i = 0; i < run->server_count; i++) {
+        disk_account_check_refusals(&run->servers[i]);
         if (run->servers[i].stopping) {
             /* Record the durable end offsets of a stopping server now, before it closes its
              * logs. */

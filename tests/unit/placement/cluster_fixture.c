@@ -20,7 +20,7 @@ static void place_partition(struct fixture *f, struct shape s, int index)
         if (!taken) {
             int16_t dir = (int16_t)fixture_between(f, 0, s.dirs - 1);
             r[count++] = (struct placement_replica){b, dir, .in_sync = true};
-            f->dirs[b][dir].usable_bytes -= bytes;
+            f->dirs[b][dir].account.free_bytes -= bytes;
         }
     }
     f->partitions[index] = (struct placement_partition){index / s.topic_size, r[0].broker, bytes,
@@ -47,8 +47,8 @@ void fixture_build(struct fixture *f, struct shape s)
 
 void fixture_resize_dir(struct placement_dir *d, int64_t total_bytes)
 {
-    d->usable_bytes += total_bytes - d->total_bytes;
-    d->total_bytes = total_bytes;
+    d->account.free_bytes += total_bytes - d->account.total_bytes;
+    d->account.total_bytes = total_bytes;
 }
 
 void fixture_kill(struct fixture *f, int broker)

@@ -43,7 +43,7 @@ static struct placement_partition *add(const char *replicas, int64_t bytes)
     p->size_bytes = bytes;
     for (const char *c = replicas; *c != '\0'; c++) {
         f.replicas[i][p->replica_count++] = (struct placement_replica){*c - '0', .in_sync = true};
-        f.dirs[*c - '0'][0].usable_bytes -= bytes < 0 || bytes > 100 ? 0 : bytes;
+        f.dirs[*c - '0'][0].account.free_bytes -= bytes < 0 || bytes > 100 ? 0 : bytes;
     }
     return p;
 }
@@ -106,7 +106,7 @@ static void test_fewest_copies_are_restored_first(void **state)
     fixture_kill(&f, 1);
     EXPECT(VACATE, "01", "1:restore>234 0:restore>234");
     f.brokers[3].cordoned = true;
-    f.dirs[4][0].usable_bytes = 25;
+    f.dirs[4][0].account.free_bytes = 25;
     EXPECT(VACATE, "01", "1:restore>124 1!broker@1 0!space@0");
 }
 
@@ -125,15 +125,15 @@ static void test_only_a_lost_copy_may_exceed_the_threshold(void **state)
     (void)state;
     build("---");
     add("01", 10);
-    f.dirs[2][0].usable_bytes = 30;
+    f.dirs[2][0].account.free_bytes = 30;
     EXPECT(VACATE, "0", "0:drain>12");
-    f.dirs[2][0].usable_bytes = 29;
+    f.dirs[2][0].account.free_bytes = 29;
     EXPECT(VACATE, "0", "0!space@0");
     EXPECT(FILL, "2", "-1!space@2");
     fixture_kill(&f, 0);
-    f.dirs[2][0].usable_bytes = 15;
+    f.dirs[2][0].account.free_bytes = 15;
     EXPECT(VACATE, "0", "0:restore>12");
-    f.dirs[2][0].usable_bytes = 14;
+    f.dirs[2][0].account.free_bytes = 14;
     EXPECT(VACATE, "0", "0!space@0");
 }
 
@@ -168,9 +168,9 @@ static void test_several_directories(void **state)
     add("0", 30);
     add("0", 30);
     f.brokers[1].dir_count = 2;
-    f.dirs[1][1].usable_bytes = 60;
+    f.dirs[1][1].account.free_bytes = 60;
     EXPECT(VACATE, "0", "0:drain>1 1:later>1");
-    f.dirs[1][1].usable_bytes = 40;
+    f.dirs[1][1].account.free_bytes = 40;
     EXPECT(VACATE, "0", "0!space@0 1!space@0");
     f.dirs[1][1].cordoned = true;
     EXPECT(VACATE, "0", "0:drain>1 1:drain>1");
@@ -202,10 +202,47 @@ static void test_rack_repair(void **state)
     add("015", 10);
     add("024", 10);
     EXPECT(RACKS, "", "0:rack>123 1:rack>235");
-    f.dirs[3][0].usable_bytes = 25;
+    f.dirs[3][0].account.free_bytes = 25;
     EXPECT(RACKS, "", "1:rack>125 0!space@0 1!space@1");
     fixture_kill(&f, 3);
     EXPECT(RACKS, "", "1:rack>125");
+}
+
+/* Source: broker/docs/disk-space.md. */
+static void test_moves_use_the_account(void **state)
+{
+    (void)state;
+    build("--");
+    add("0", 30);
+    struct disk_account *account = &f.dirs[1][0].account;
+    *account = (struct disk_account){100, .free_bytes = 10, .reclaimable_bytes = 50, .volume = 1};
+    EXPECT(VACATE, "0", "0:drain>1");
+    assert_true(disk_account_spare_bytes(account, DISK_WORK_RESTORE, DISK_START_PERCENT) == 4);
+    account->promised_bytes = 20;
+    EXPECT(VACATE, "0", "0!space@0");
+    assert_int_equal(disk_account_full_in_ms(account), -1);
+    account->growth_bytes_per_hour = 20;
+    assert_int_equal(disk_account_full_in_ms(account), 2 * 3600 * 1000);
+    account->reassigned_bytes = 20; /* The planner sees reassignments in the partitions. */
+    EXPECT(VACATE, "0", "0:drain>1");
+
+    add("0", 30);
+    f.brokers[1].dir_count = 2;
+    f.dirs[1][1].account = *account;
+    EXPECT(VACATE, "0", "0:drain>1 1!space@0");
+}
+
+static void test_a_partial_fill_is_blocked(void **state)
+{
+    (void)state;
+    build("--");
+    for (int i = 0; i < 6; i++) {
+        add("0", 10);
+    }
+    f.dirs[1][0].account.free_bytes = 40;
+    EXPECT(FILL, "1", "0:fill>1 -1!space@1");
+    f.dirs[1][0].account.free_bytes = 55;
+    EXPECT(FILL, "1", "0:fill>1 1:fill>1 2:fill>1");
 }
 
 static void test_disk_relief(void **state)
@@ -216,20 +253,20 @@ static void test_disk_relief(void **state)
     add("01", 4);
     add("01", 3);
     add("01", 2);
-    f.dirs[0][0].usable_bytes = 20;
+    f.dirs[0][0].account.free_bytes = 20;
     EXPECT(DISKS, "", "");
-    f.dirs[0][0].usable_bytes = 19;
+    f.dirs[0][0].account.free_bytes = 19;
     EXPECT(DISKS, "", "1:disk>12 2:disk>12");
-    f.dirs[2][0].usable_bytes = 26;
+    f.dirs[2][0].account.free_bytes = 26;
     EXPECT(DISKS, "", "0:disk>3");
     f.partitions[0].pinned = true;
     EXPECT(DISKS, "", "-1!space@0");
     f.replicas[0][0].removing = true;
     EXPECT(DISKS, "", "");
     f.replicas[0][0].removing = false;
-    f.dirs[2][0].usable_bytes = 100;
-    f.dirs[0][0] = (struct placement_dir){100, 22, .relieving = true};
-    f.dirs[3][0].usable_bytes = 10;
+    f.dirs[2][0].account.free_bytes = 100;
+    f.dirs[0][0] = (struct placement_dir){{100, .free_bytes = 22}, .relieving = true};
+    f.dirs[3][0].account.free_bytes = 10;
     EXPECT(DISKS, "", "1:disk>12 -1!data@3");
 }
 
@@ -264,8 +301,9 @@ static struct placement_replica create_replica(struct placement_goal goal,
     int limit = c->restores_copy               ? 100 - RESERVE
                 : goal.kind <= PLACEMENT_RACKS ? THRESHOLD
                                                : THRESHOLD - PLACEMENT_HYSTERESIS_PERCENT;
-    d->usable_bytes -= p->size_bytes;
-    CHECK(d->total_bytes == 0 || d->usable_bytes >= d->total_bytes / 100 * (100 - limit));
+    d->account.free_bytes -= p->size_bytes;
+    CHECK(d->account.total_bytes == 0 ||
+          d->account.free_bytes >= d->account.total_bytes / 100 * (100 - limit));
     return (struct placement_replica){broker, dir, .in_sync = true};
 }
 
@@ -321,7 +359,7 @@ static int run(struct placement_goal goal)
     }
     CHECK(applied > 0 || plan.count == 0);
     for (int i = 0; i < f.cluster.broker_count * MAX_DIRS; i++) {
-        f.dirs[i / MAX_DIRS][i % MAX_DIRS].usable_bytes += freed[i / MAX_DIRS][i % MAX_DIRS];
+        f.dirs[i / MAX_DIRS][i % MAX_DIRS].account.free_bytes += freed[i / MAX_DIRS][i % MAX_DIRS];
     }
     int left = 0;
     for (int i = 0; i < f.cluster.partition_count && goal.kind == PLACEMENT_VACATE; i++) {
@@ -372,7 +410,8 @@ static void change_sizes(int64_t *deltas, int sign)
         deltas[i] = deltas[i] != 0 ? deltas[i] : p->size_bytes * between(-10, 10) / 1000 | 1;
         p->size_bytes += sign * deltas[i];
         for (int k = 0; k < p->replica_count; k++) {
-            f.dirs[p->replicas[k].broker][p->replicas[k].dir].usable_bytes -= sign * deltas[i];
+            f.dirs[p->replicas[k].broker][p->replicas[k].dir].account.free_bytes -=
+                sign * deltas[i];
         }
     }
 }
@@ -412,6 +451,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fewest_copies_are_restored_first),
         cmocka_unit_test(test_failed_directory),
+        cmocka_unit_test(test_moves_use_the_account),
+        cmocka_unit_test(test_a_partial_fill_is_blocked),
         cmocka_unit_test(test_only_a_lost_copy_may_exceed_the_threshold),
         cmocka_unit_test(test_space_is_reserved),
         cmocka_unit_test(test_several_directories),
