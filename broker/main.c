@@ -84,6 +84,10 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
         log_output_print(why);
     } else if (code != BROKER_EXIT_OK) {
         logger_error(program->logger, "exiting with status %d: %s", (int)code, why);
+    } else if (program->options->keep_partitions) {
+        printf("formatted for a new cluster with id %s; the partitions are kept as strays.\n"
+               "Do the same on every node, start them all, and run `barnabas topic adopt '*'`.\n",
+               broker_cluster_id(broker));
     } else if (program->options->ignore_formatted) {
         printf("all log directories are formatted for cluster %s\n", broker_cluster_id(broker));
     } else if (program->options->format) {
@@ -109,7 +113,9 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
                                            .release = options->release,
                                            .features = options->features,
                                            .feature_count = options->feature_count,
-                                           .ignores_formatted = options->ignore_formatted};
+                                           .ignores_formatted = options->ignore_formatted ||
+                                                                options->keep_partitions,
+                                           .keeps_partitions = options->keep_partitions};
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     struct monitoring *monitoring = NULL;
     struct err_text text = {""};

@@ -78,6 +78,9 @@ static const struct option_row format_options[] = {
      .help = "set the level of one feature; may be repeated"},
     {"--ignore-formatted", NULL, STORE(ignore_formatted), .letter = 'g',
      .help = "skip the directories that are already formatted"},
+    {"--keep-partitions", NULL, STORE(keep_partitions),
+     .help = "after the loss of every copy of the metadata, prepare this node for a new cluster, "
+             "and keep its partitions for `barnabas topic adopt`"},
     {0},
 };
 

@@ -34,6 +34,7 @@ struct options {
     int feature_count;
     const char *release; /* The argument of --release-version, or NULL. */
     bool ignore_formatted;
+    bool keep_partitions;
     bool check_config;
     bool print_config;
     bool version;

@@ -2,6 +2,7 @@
  * are those of Kafka 4.4.0, and their order on a connection. ApiVersions advertises exactly these
  * APIs, but the private ones at the end only to the console. */
 #include "broker/api/handlers.h"
+#include "broker/api/adoptable_strays.h"
 #include "common/wire/message_keys.h"
 
 /* The checks with an operation take optional fields of struct access_check as further arguments. */
@@ -230,6 +231,10 @@ static const struct api_row rows[] = {
     {WIRE_READ_SET_ASIDE, API_BROKER, API_SERIAL, api_read_set_aside,
      {CLUSTER(ALTER), WHOLE(READ, TOPIC, "topic")}},
     {WIRE_PURGE_SET_ASIDE, API_BROKER, API_SERIAL, api_purge_set_aside,
+     {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_LIST_ADOPTABLE, API_BROKER, API_SERIAL, api_list_adoptable, {CLUSTER(ALTER)}},
+    {WIRE_INSPECT_STRAY, API_BROKER, API_SERIAL, api_inspect_stray, {CLUSTER(ALTER)}},
+    {WIRE_ADOPT_TOPIC, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
 };
 /* clang-format on */

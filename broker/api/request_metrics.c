@@ -7,6 +7,7 @@
 
 static int type_of(int16_t key)
 {
+    ASSERT(key - WIRE_FIRST_PRIVATE_KEY < REQUEST_TYPE_FETCH_CONSUMER - REQUEST_TYPE_FIRST_PRIVATE);
     return key < WIRE_FIRST_PRIVATE_KEY ? key
                                         : REQUEST_TYPE_FIRST_PRIVATE + key - WIRE_FIRST_PRIVATE_KEY;
 }

@@ -2,11 +2,14 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/adoption.h"
 #include "common/wire/messages/abort_transaction_record.h"
 #include "common/wire/messages/begin_transaction_record.h"
 #include "common/wire/messages/end_transaction_record.h"
 #include "common/wire/messages/feature_level_record.h"
 #include "common/wire/messages/stored_values.h"
+
+enum { PRODUCER_IDS_PER_MS = 1000 };
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {
@@ -53,6 +56,16 @@ void bootstrap_records(struct controller *controller, struct record_list *record
                             0);
     stored_table_put(records, controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      &(struct stored_fact){.id = controller->config.incarnation_id});
+    if (bootstrap != NULL &&
+        stored_table_has(bootstrap, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION)) {
+        stored_table_put_number(records, image, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION, 0);
+        /* Clients may get producer ids before the adoption reveals which ones are in use. The time
+         * keeps the ids above those of a cluster that was itself created in this way. */
+        producer_ids_raise(image,
+                           ADOPTION_FIRST_PRODUCER_ID +
+                               PRODUCER_IDS_PER_MS * env_timestamp_ms(controller->env),
+                           records);
+    }
     WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);
 }

@@ -476,6 +476,11 @@ struct restore_demand {
     bool is_preview;
     bool is_refused; /* Out: the placement has failed for lack of space. */
 };
+/* Adds the records after which no broker hands out a producer id below `next_id`. */
+void producer_ids_raise(const struct image *image, int64_t next_id, struct record_list *records);
+/* Returns the error of CreateTopics, explained in `text`, if a new topic cannot have this name. */
+enum kafka_error create_topics_check_name(const struct image *image, struct wire_str name,
+                                          struct arena *arena, struct err_text *text);
 struct create_topics_request_topic;
 /* Adds the records of one topic as CreateTopics does, and sets *id. After an error, which `text`
  * explains, the caller must discard them. */

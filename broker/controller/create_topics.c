@@ -215,36 +215,35 @@ static void fill_response_configs(struct creation *creation)
     }
 }
 
-static enum kafka_error check_name(struct creation *creation)
+enum kafka_error create_topics_check_name(const struct image *image, struct wire_str name,
+                                          struct arena *arena, struct err_text *text)
 {
-    struct wire_str name = creation->requested->name;
-    if (!topic_name_valid(name, &creation->text)) {
+    if (!topic_name_valid(name, text)) {
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     if (wire_str_is(name, METADATA_TOPIC)) {
-        return ERR_FAIL(&creation->text, KAFKA_INVALID_REQUEST,
+        return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
                         "the topic name %s is reserved for the metadata log", METADATA_TOPIC);
     }
-    creation->name = wire_str_dup(creation->call->arena, name);
-    if (image_topic_by_name(creation->controller->image, creation->name) != NULL) {
-        return ERR_FAIL(&creation->text, KAFKA_TOPIC_ALREADY_EXISTS, "topic %s already exists",
-                        creation->name);
+    const char *wanted = wire_str_dup(arena, name);
+    if (image_topic_by_name(image, wanted) != NULL) {
+        return ERR_FAIL(text, KAFKA_TOPIC_ALREADY_EXISTS, "topic %s already exists", wanted);
     }
-    const struct image_topic *other =
-        topic_collisions_find(creation->controller->image, creation->name);
+    const struct image_topic *other = topic_collisions_find(image, wanted);
     if (other != NULL) {
         return ERR_FAIL(
-            &creation->text, KAFKA_INVALID_TOPIC_EXCEPTION,
-            "topic %s collides with topic %s: '.' and '_' are equivalent in metric names",
-            creation->name, other->name);
+            text, KAFKA_INVALID_TOPIC_EXCEPTION,
+            "topic %s collides with topic %s: '.' and '_' are equivalent in metric names", wanted,
+            other->name);
     }
     return 0;
 }
 
 static enum kafka_error create(struct creation *creation)
 {
-    RETURN_IF_ERROR(check_name(creation));
-    ASSERT(creation->name != NULL);
+    RETURN_IF_ERROR(create_topics_check_name(creation->controller->image, creation->requested->name,
+                                             creation->call->arena, &creation->text));
+    creation->name = wire_str_dup(creation->call->arena, creation->requested->name);
     creation->id = env_random_uuid(creation->controller->env);
     WIRE_MESSAGE(topic_record, record);
     record.name = creation->requested->name;

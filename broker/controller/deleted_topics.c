@@ -21,6 +21,7 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/topic_collisions.h"
+#include "broker/controller/adopt_topic.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/begin_transaction_record.h"
@@ -344,6 +345,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     prune_former_names(controller->image, &records);
     backup_rows_prune(controller, &records);
     restores_prune(controller, &records);
+    adopt_topic_prune(controller->image, &records);
     if (records.count > 0) {
         (void)controller_append(controller, &records, false); /* A failure is logged. */
     }
@@ -370,6 +372,7 @@ void deleted_topics_review(struct controller *controller)
     size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS) +
                    stored_table_count(controller->image, STORED_FORMER_NAMES) +
                    stored_table_count(controller->image, STORED_RESTORES) +
+                   stored_table_count(controller->image, STORED_ADOPTED_TRANSACTIONS) +
                    stored_table_count(controller->image, STORED_DELETED_BACKUPS) +
                    stored_table_count(controller->image, STORED_BACKUP_PURGES);
     if (count > 0 && !env_timer_armed(&controller->purge_timer)) {

@@ -1,5 +1,6 @@
 /* AllocateProducerIds (KIP-730) gives brokers unique blocks of 1000 producer ids. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/restores.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/allocate_producer_ids.h"
 #include "common/wire/messages/producer_ids_record.h"
@@ -36,4 +37,17 @@ void allocate_producer_ids_handle(struct controller *controller, struct api_call
     env_info(controller->env,
              "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
              first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
+}
+
+void producer_ids_raise(const struct image *image, int64_t next_id, struct record_list *records)
+{
+    if (next_id > image_next_producer_id(image)) {
+        struct producer_ids_record record = {
+            .broker_id = -1, .broker_epoch = -1, .next_producer_id = next_id};
+        record_list_add(records, RECORD_PRODUCER_IDS, 0, &record);
+    }
+    if (next_id > restores_min_producer_id(image)) {
+        stored_table_put_number(records, image, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
+                                next_id);
+    }
 }

@@ -1,4 +1,5 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
+#include "broker/controller/adopt_topic.h"
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/backup_rows.h"
 #include "broker/controller/deleted_topics.h"
@@ -20,6 +21,7 @@ static const struct controller_api apis[] = {
     {API(WIRE_DELETE_TOPICS, delete_topics), POLICIES, .appended = deleted_topics_review},
     {API(WIRE_LIST_DELETED_TOPICS, list_deleted_topics)},
     {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic), POLICIES},
+    {API(WIRE_ADOPT_TOPIC, adopt_topic), POLICIES},
     {API(WIRE_BLOCK_PRINCIPAL, block_principal)},
     {API(WIRE_LIST_BLOCKED_PRINCIPALS, list_blocked_principals)},
     {API(WIRE_CREATE_ACLS, create_acls)},

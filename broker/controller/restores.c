@@ -11,7 +11,6 @@
 #include "broker/metadata/restores.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
-#include "common/wire/messages/producer_ids_record.h"
 #include "common/wire/messages/take_over_topic.h"
 #include "common/wire/messages/update_restore.h"
 #include "common/wire/restore.h"
@@ -54,20 +53,6 @@ void restores_prune(struct controller *controller, struct record_list *records)
         if (records->count >= PRUNED_ROWS_MAX) {
             break;
         }
-    }
-}
-
-static void raise_producer_ids(const struct restore_update *update, int64_t next_id)
-{
-    const struct image *image = update->controller->image;
-    if (next_id > image_next_producer_id(image)) {
-        struct producer_ids_record record = {
-            .broker_id = -1, .broker_epoch = -1, .next_producer_id = next_id};
-        record_list_add(update->records, RECORD_PRODUCER_IDS, 0, &record);
-    }
-    if (next_id > restores_min_producer_id(image)) {
-        stored_table_put_number(update->records, image, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
-                                next_id);
     }
 }
 
@@ -238,7 +223,7 @@ void update_restore_handle(struct controller *controller, struct api_call *call,
     if (error != KAFKA_NONE) {
         update_restore_reject(call, error, arena_strdup(call->arena, update.text.text));
     } else if (!request->validate_only && request->next_producer_id <= RESTORE_PRODUCER_ID_MAX) {
-        raise_producer_ids(&update, request->next_producer_id);
+        producer_ids_raise(controller->image, request->next_producer_id, records);
     }
 }
 

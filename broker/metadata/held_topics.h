@@ -2,7 +2,7 @@
  *
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
  * struct held_topic_state in pieces. STORED_UNDELETED has the first leader epoch of each live topic
- * that was undeleted. An undelete under another name moves the struct held_topic to
+ * that was undeleted or adopted. An undelete under another name moves the struct held_topic to
  * STORED_FORMER_NAMES, where it stays while the topic is live or held. The indexes there count from
  * 0, oldest first. Threading is as in image.h. */
 #pragma once

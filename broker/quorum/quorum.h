@@ -58,8 +58,9 @@ struct log_dir;
 #define QUORUM_TOPIC "__cluster_metadata"
 #define QUORUM_MISSING_METADATA_REMEDY                                                             \
     "mount its disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0. If "  \
-    "the disk is lost, follow \"Recovering from a lost quorum\" in operations.md, or move the "    \
-    "partitions away to start an empty cluster"
+    "the disk is lost, follow \"Recovering from a lost quorum\" in operations.md. If no node "     \
+    "has the metadata, stop them all and run `barnabasd format --config FILE --keep-partitions` "  \
+    "on each"
 
 struct quorum;
 struct describe_quorum_response; /* defined in common/wire/messages/describe_quorum.h */

@@ -97,7 +97,8 @@ bool held_replicas_has_stray(const struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
     return ARRAY_ANY(dir, manager->dirs, manager->dir_count,
-                     held_logs_has_stray(*dir, &replica->key.topic_id, replica->key.partition));
+                     held_logs_find_stray(*dir, &replica->key.topic_id, replica->key.partition) !=
+                         NULL);
 }
 
 struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,

@@ -16,6 +16,9 @@ void held_replicas_report_lost(struct replica_manager *manager, struct arena *ar
 /* Returns the first offset of a leader's epoch. The records from before an undelete are below it.
  */
 int64_t held_replicas_epoch_start(const struct replica *replica);
+/* Returns the online directory that holds the partition, or is about to, or else NULL. */
+struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
+                                       const struct uuid *topic_id, int32_t partition);
 
 /* The rest is private to the replica module. */
 
@@ -30,6 +33,3 @@ enum mark_history held_replicas_compare_mark(const struct replica_manager *manag
 struct log_dir *held_replicas_find_closing_dir(const struct replica *replica);
 /* Returns true if a directory has an unassigned stray of the replica's partition. */
 bool held_replicas_has_stray(const struct replica *replica);
-/* Returns the online directory that holds the partition, or is about to, or else NULL. */
-struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
-                                       const struct uuid *topic_id, int32_t partition);

@@ -84,6 +84,9 @@ static struct set_aside_verdict judge_stray_of_live_topic(const struct set_aside
     }
     bool has_missed_unclean_election =
         item->content.min_end_offset > 0 && MAX(item->last_epoch, 0) < partition->clean_since_epoch;
+    if (has_missed_unclean_election && facts->was_adopted) {
+        return unexplained(SET_ASIDE_STEP_WARN, "the topic was adopted without this replica");
+    }
     bool is_redundant = !has_missed_unclean_election && !item->content.has_discarded_files;
     if (is_redundant && item->evidence.confirmed_epoch != partition->partition_epoch) {
         return keep(SET_ASIDE_STEP_ASK_LEADER, "the leader has not confirmed its records yet");

@@ -164,6 +164,10 @@ static void gather_live_facts(struct replica_manager *manager, const struct imag
         index >= 0 && index < topic->partition_count ? topic->partitions[index] : NULL;
     facts->is_assigned_here = facts->partition != NULL &&
                               ids_contain(facts->partition->replicas, manager->config.broker_id);
+    facts->was_adopted =
+        facts->partition != NULL &&
+        facts->partition->clean_since_epoch ==
+            stored_table_number(manager->image, STORED_UNDELETED, UUID_TEXT(&topic->id));
     facts->has_log_here = replica != NULL && replica->dir != NULL;
     facts->delete_delay_ms = settings.log.file_delete_delay_ms;
     facts->retention_ms = settings.log.set_aside_retention_ms;

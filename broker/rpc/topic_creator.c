@@ -4,6 +4,7 @@
 #include "broker/env/audit.h"
 #include "broker/env/warning_limit.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
@@ -202,6 +203,15 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
                    find_internal_topic(creation->name) == NULL;
     if (topic != NULL || creator->is_stopped || is_full ||
         (creation->error_ttl_ms > 0 && topic_creator_last_error(creator, creation->name) != NULL)) {
+        return;
+    }
+    if (creator->config.image != NULL &&
+        stored_table_has(creator->config.image, STORED_CLUSTER, STORED_KEY_AWAITS_ADOPTION)) {
+        env_log(creator->env,
+                warning_limit_level(creator->env, &creator->warning, KAFKA_POLICY_VIOLATION),
+                "cannot auto-create topic %s: the cluster was formatted with --keep-partitions; "
+                "run `barnabas topic adopt '*'` first",
+                creation->name);
         return;
     }
     topic = mem_zalloc(sizeof *topic);

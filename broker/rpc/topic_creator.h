@@ -40,6 +40,7 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
 const char *topic_creator_last_error(const struct topic_creator *creator, const char *name);
 
 struct broker_settings;
+struct image;
 struct topic_creator_config {
     const struct broker_settings *settings;
     struct rpc *rpc;
@@ -47,6 +48,7 @@ struct topic_creator_config {
      * their replication factor is set. */
     bool (*is_single_node)(void *ctx);
     void *ctx;
+    const struct image *image; /* May be NULL. Nothing is created while it awaits an adoption. */
 };
 
 struct topic_creator *topic_creator_new(struct env *env, const struct topic_creator_config *config);

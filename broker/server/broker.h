@@ -51,6 +51,8 @@ struct broker_format_options {
     const char *const *features; /* The NAME=LEVEL arguments of --feature. */
     int feature_count;
     bool ignores_formatted; /* Formatted directories are skipped. */
+    /* Prepares a new cluster for `topic adopt`. Requires ignores_formatted, and no metadata. */
+    bool keeps_partitions;
 };
 
 /* Formats the log directories and then calls `stopped`; `ready` is never called. Fails without

@@ -2,6 +2,8 @@
  * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
  * log. The feature levels and the users of --add-scram go into bootstrap.checkpoint (KIP-900). */
+#include "broker/quorum/offline.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 
@@ -15,6 +17,7 @@ struct node_format {
     struct uuid directory_id;   /* The metadata directory's id, or zero for a random id. */
     int64_t now_ms;
     bool busy;
+    bool needs_empty_log;
     enum err error;
     struct err_text text;
     void (*then)(struct broker *broker);
@@ -117,7 +120,9 @@ static bool plan_standalone(struct node_format *format)
             broker,
             "--standalone requires a controller listener: add CONTROLLER://HOST:PORT to listeners");
     }
-    format->directory_id = env_random_uuid(broker->env);
+    const struct log_dir_open_result *found = &broker->found[broker->settings->metadata_dir_index];
+    format->directory_id =
+        found->formatted ? *log_dir_id(server_metadata_dir(broker)) : env_random_uuid(broker->env);
     return add_voter(format, broker->node_id, own->items[0].host, own->items[0].port,
                      format->directory_id);
 }
@@ -136,6 +141,15 @@ static bool plan_initial(struct node_format *format)
         if (format->voters.voters[i].id == broker->node_id) {
             format->directory_id = format->voters.voters[i].directory_id;
         }
+    }
+    const struct log_dir_open_result *found = &broker->found[broker->settings->metadata_dir_index];
+    if (found->formatted && !uuid_is_zero(&format->directory_id) &&
+        !uuid_equal(&format->directory_id, &found->meta.directory_id)) {
+        server_fail(
+            broker, BROKER_EXIT_USAGE,
+            "format: %s keeps its directory id %s: use that for node %d in --initial-controllers",
+            broker->settings->metadata_dir, UUID_TEXT(&found->meta.directory_id), broker->node_id);
+        return false;
     }
     return true;
 }
@@ -192,17 +206,31 @@ static bool plan_records(struct broker *broker)
     return true;
 }
 
-bool format_plan(struct broker *broker)
+static bool plan_adoption(struct broker *broker)
+{
+    if (broker->settings->voters.count == 0 && (broker->settings->roles & BROKER_ROLE_CONTROLLER) &&
+        broker->format_options.voters == BROKER_FORMAT_FROM_CONFIG) {
+        return fail_usage(broker, "the voters were lost with the metadata: add --standalone on one "
+                                  "controller, and --no-initial-controllers on the others");
+    }
+    if (broker->cluster_id[0] == '\0') {
+        return fail_usage(broker,
+                          "--keep-partitions found no formatted log directory: mount the disks, or "
+                          "add --cluster-id with the cluster.id in a broker's meta.properties");
+    }
+    if (!plan_records(broker)) {
+        return false;
+    }
+    stored_table_put_number(&broker->format->records, broker->image, STORED_CLUSTER,
+                            STORED_KEY_AWAITS_ADOPTION, 0);
+    broker->format->needs_empty_log = true;
+    return true;
+}
+
+static bool plan_voters(struct broker *broker)
 {
     const struct broker_format_options *options = &broker->format_options;
     const struct broker_settings *settings = broker->settings;
-    if (options->ignores_formatted && broker->found[settings->metadata_dir_index].formatted) {
-        return true;
-    }
-    if ((options->scram_count > 0 || options->feature_count > 0 || options->release != NULL) &&
-        !plan_records(broker)) {
-        return false;
-    }
     enum broker_format_voters mode = options->voters;
     if (mode == BROKER_FORMAT_FROM_CONFIG ||
         (mode == BROKER_FORMAT_NO_INITIAL && settings->voters_given)) {
@@ -226,6 +254,23 @@ bool format_plan(struct broker *broker)
     return mode == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
 }
 
+bool format_plan(struct broker *broker)
+{
+    const struct broker_format_options *options = &broker->format_options;
+    if (options->keeps_partitions) {
+        return plan_adoption(broker) && plan_voters(broker);
+    }
+    if (options->ignores_formatted &&
+        broker->found[broker->settings->metadata_dir_index].formatted) {
+        return true;
+    }
+    if ((options->scram_count > 0 || options->feature_count > 0 || options->release != NULL) &&
+        !plan_records(broker)) {
+        return false;
+    }
+    return plan_voters(broker);
+}
+
 struct uuid format_directory(const struct broker *broker)
 {
     return broker->format != NULL ? broker->format->directory_id : uuid_zero();
@@ -242,10 +287,32 @@ static enum err put_records(const void *state, image_put_fn *put, void *to)
     return error;
 }
 
+static void note_record(void *has_records, UNUSED const void *record, UNUSED size_t size_bytes,
+                        UNUSED int64_t offset)
+{
+    *(bool *)has_records = true;
+}
+
+static enum err check_log_is_empty(struct node_format *format, struct env_fs *fs)
+{
+    bool has_records = false;
+    enum err error =
+        quorum_inspect(fs, format->dir, note_record, &has_records, NULL, &format->text);
+    if (has_records || error == ERR_CORRUPT || error == ERR_TRUNCATED) {
+        return ERR_FAIL(&format->text, ERR_EXISTS,
+                        "%s still has metadata, from which `barnabasd recover-quorum` also "
+                        "recovers the configs and ACLs. If it is useless, move " QUORUM_TOPIC
+                        "-0 out of that directory",
+                        format->dir);
+    }
+    return error == ERR_NOT_FOUND ? ERR_NONE : error;
+}
+
 static void write_files(struct env_job *job, struct env_fs *fs)
 {
     struct node_format *format = CONTAINER_OF(job, struct node_format, job);
-    if (format->records.count > 0) {
+    format->error = format->needs_empty_log ? check_log_is_empty(format, fs) : ERR_NONE;
+    if (format->error == ERR_NONE && format->records.count > 0) {
         struct quorum_snapshot_source source = {
             .write = put_records, .state = &format->records, .timestamp_ms = format->now_ms};
         format->error = quorum_format_records(fs, format->dir, &source, &format->text);
@@ -264,6 +331,8 @@ static void on_files_written(struct env_job *job)
     format->busy = false;
     if (format->after != NULL) {
         format->after(broker);
+    } else if (format->error == ERR_EXISTS) {
+        server_fail(broker, BROKER_EXIT_REFUSED, "format: %s", format->text.text);
     } else if (format->error != ERR_NONE) {
         server_fail(broker, exit_code_for(format->error),
                     "cannot write the initial voters and users: %s", format->text.text);

@@ -214,7 +214,8 @@ void formatted_dirs_describe_missing(const struct broker *broker, const char *pa
     bytes_printf(out, " as the node's user");
     if (holds_metadata(broker, path)) {
         bytes_printf(out, ". If most controllers have lost their disks, follow \"Recovering from a "
-                          "lost quorum\" in operations.md");
+                          "lost quorum\" in operations.md. If no node has the metadata, add "
+                          "--keep-partitions to that command, and run it on every node");
     }
     if (is_automatic(broker) && holds_metadata(broker, path)) {
         bytes_printf(out, ". To start another cluster or join one, remove %s instead",

@@ -21,6 +21,9 @@
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
+#include "broker/coordinator/transaction/adopted_transactions.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/log/set_aside/held_logs.h"
 #include "common/base/version.h"
 
 static bool listen_all(struct broker *broker);
@@ -356,10 +359,61 @@ static void on_state_file_stored(struct broker *broker)
     }
 }
 
+static void on_partition_kept(void *ctx, enum err error, const struct err_text *text)
+{
+    struct broker *broker = ctx;
+    if (error != ERR_NONE) {
+        server_fail(broker, exit_code_for(error), "%s; correct this and repeat the command",
+                    text->text);
+    }
+    if (finish_dir_step(broker)) {
+        server_request_stop(broker);
+    }
+}
+
+struct kept_dir {
+    struct broker *broker;
+    struct log_dir *dir;
+};
+
+static void keep_partition(void *ctx, const char *topic, int32_t partition,
+                           UNUSED const struct uuid *topic_id)
+{
+    const struct kept_dir *kept = ctx;
+    if (strcmp(topic, QUORUM_TOPIC) != 0) {
+        kept->broker->dirs_waiting++;
+        log_dir_rename_unassigned(kept->dir, topic, partition, NULL,
+                                  "the replica is kept for `barnabas topic adopt`",
+                                  on_partition_kept, kept->broker);
+    }
+}
+
+static bool is_never_awaited(UNUSED void *ctx, UNUSED const char *topic, UNUSED int32_t partition)
+{
+    return false;
+}
+
+/* `format --keep-partitions` turns the partitions into strays, which do not keep a voter from
+ * creating a cluster. A marker file would also disable that guard at the next loss. */
+static void keep_partitions(struct broker *broker)
+{
+    broker->dirs_waiting = 1;
+    FOR_EACH(dir, broker->dirs, broker->all_dir_count) {
+        broker->dirs_waiting += held_logs_convert_strays(*dir, on_partition_kept, broker);
+        log_dir_each_unopened(*dir, keep_partition, &(struct kept_dir){broker, *dir});
+        log_dir_prune_missing(*dir, is_never_awaited, NULL); /* This includes the metadata log. */
+    }
+    on_partition_kept(broker, ERR_NONE, &(struct err_text){""});
+}
+
 static void dirs_formatted(struct broker *broker)
 {
     for (int i = 0; i < broker->all_dir_count; i++) {
         broker->found[i].formatted = broker->found[i].error == ERR_NONE;
+    }
+    if (broker->format_options.keeps_partitions) {
+        keep_partitions(broker);
+        return;
     }
     if (broker->format_only) {
         server_request_stop(broker);
@@ -378,7 +432,11 @@ static struct coordinator *coordinator_of(const struct broker *broker, const cha
 
 static void on_became_leader(void *ctx, struct replica *replica)
 {
-    struct coordinator *coordinator = coordinator_of(ctx, replica_topic(replica));
+    const struct broker *broker = ctx;
+    struct coordinator *coordinator = coordinator_of(broker, replica_topic(replica));
+    if (stored_table_count(broker->image, STORED_ADOPTED_TRANSACTIONS) > 0) {
+        adopted_transactions_end(broker->transactions);
+    }
     if (coordinator != NULL) {
         coordinator_lead(coordinator, replica);
     }
@@ -554,7 +612,7 @@ static void create_clients(struct broker *broker)
         .ctx = &broker->sockets};
     broker->rpc = broker_client_new(broker->env, &client);
     struct topic_creator_config creator = {broker->settings, broker->rpc,
-                                           internal_topics_is_single_node, broker};
+                                           internal_topics_is_single_node, broker, broker->image};
     broker->topic_creator = topic_creator_new(broker->env, &creator);
     broker->batcher = rpc_batcher_new(broker->env, broker->node_id, broker->image, broker->rpc,
                                       broker->topic_creator);

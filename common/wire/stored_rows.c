@@ -1,3 +1,4 @@
+#include "common/wire/adoption.h"
 #include "common/wire/messages/held_topic.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/restore.h"
@@ -121,6 +122,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                 &wire_stored_deleted_backup, .is_valid = is_valid_deleted_backup},
     [STORED_BACKUP_PURGES] = {"backup-purges", "-1061", 200000, STORED_BY_TOPIC,
                               .schema = &wire_stored_purge},
+    [STORED_ADOPTED_TRANSACTIONS] = {"adopted-transactions", "-1080", ADOPTION_TRANSACTIONS_MAX,
+                                     STORED_BY_PART, .schema = &wire_stored_adopted_transaction},
 };
 
 static struct stored_key join_key(const char *start, const char *separator, int32_t number)

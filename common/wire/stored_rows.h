@@ -24,6 +24,7 @@ enum stored_table {
     STORED_GROUP_CONFIG_RESERVE,
     STORED_DELETED_BACKUPS,
     STORED_BACKUP_PURGES,
+    STORED_ADOPTED_TRANSACTIONS,
     STORED_TABLE_COUNT
 };
 
@@ -36,6 +37,11 @@ enum stored_table {
 #define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
 /* Brokers hand out no producer id below this number. */
 #define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"
+/* Exists from `format --keep-partitions` until the first `topic adopt` has ended. No topic is
+ * created automatically meanwhile, because it could take the name of a stray. */
+#define STORED_KEY_AWAITS_ADOPTION "awaits.adoption"
+/* The time at which __consumer_offsets was adopted. */
+#define STORED_KEY_OFFSETS_ADOPTED "offsets.adopted"
 /* The time since which self-healing has been paused. */
 #define STORED_KEY_PAUSED "self.healing.paused"
 /* The time since which rows have been written in STORED_FORMAT_VERSIONED. */

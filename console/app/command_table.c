@@ -171,6 +171,10 @@ static const struct command commands[] = {
      .example = "orders 6 3 retention.ms=7d"},
     {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
      .confirm = "TOPIC", .example = "orders --confirm orders"},
+    {"topic adopt", "NAME...",
+     "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
+     "NAME may be a topic id or a pattern",
+     .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
     {"topic list-deleted", "",
      "list the deleted topics that are held or backed up, with their expiry",
      .run = backup_list_deleted_topics, .formats = "csv"},

@@ -2,6 +2,7 @@
 
 #include <uv.h>
 
+#include "common/wire/messages/adopt_topic.h"
 #include "common/base/list.h"
 #include "common/net/net.h"
 #include "common/wire/kafka_error.h"
@@ -292,6 +293,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct restore_topic_request *)body)->validate_only;
     case WIRE_ALTER_DELETED_TOPIC:
         return ((const struct alter_deleted_topic_request *)body)->validate_only;
+    case WIRE_ADOPT_TOPIC:
+        return ((const struct adopt_topic_request *)body)->validate_only;
     case WIRE_BLOCK_PRINCIPAL:
         return ((const struct block_principal_request *)body)->validate_only;
     case WIRE_ALTER_POLICIES:
@@ -332,6 +335,8 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS,
         WIRE_DESCRIBE_DELEGATION_TOKEN,
         WIRE_DESCRIBE_LOG_DIRS,
+        WIRE_LIST_ADOPTABLE,
+        WIRE_INSPECT_STRAY,
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
         WIRE_DESCRIBE_SELF_HEALING,

@@ -47,7 +47,8 @@ void set_aside_describe_cause(const struct model *m, struct model_cause *out)
             text_add(brokers, "%s%d", broker_count++ > 0 ? ", " : "", (int)b->id);
             sum.count += tally->count;
             sum.bytes = model_sum(sum.bytes, tally->bytes);
-            sum.topic = text_or(sum.topic, tally->topic);
+            sum.has_adoptable |= tally->has_adoptable;
+            sum.unadoptable = text_or(sum.unadoptable, tally->unadoptable);
         }
     }
     text_add(out->what, "%s %s set aside on broker%s %s",
@@ -55,11 +56,15 @@ void set_aside_describe_cause(const struct model *m, struct model_cause *out)
              is_unexplained ? "is" : "are", text_plural(broker_count), brokers);
     text_add(out->symptoms, "%s in %s item%s%s", TEXT_SIZE(sum.bytes), TEXT_COUNT(sum.count),
              text_plural(sum.count), is_unexplained ? ", which may be the last copy" : "");
-    if (is_unexplained && sum.topic != NULL) {
+    if (is_unexplained && sum.has_adoptable) {
         text_format(out->remedy, "if the metadata is empty or old, put the current one back; ");
-        advice_add(out->remedy, "if it is lost, run: barnabas topic adopt %s; ",
-                   ADVICE_NAME(sum.topic));
+        advice_add(out->remedy, "if it is lost, run: barnabas topic adopt '*'; ");
         advice_add(out->remedy, "otherwise read and purge the items of: barnabas set-aside list");
+    } else if (is_unexplained && sum.unadoptable != NULL) {
+        text_format(out->remedy, "a lost cluster has left this; ");
+        advice_add(out->remedy,
+                   "once all its topics are adopted, run: barnabas set-aside purge topic=%s",
+                   ADVICE_NAME(sum.unadoptable));
     }
 }
 

@@ -25,7 +25,8 @@ struct set_aside_entry {
 struct set_aside_tally {
     int64_t count;
     int64_t bytes;
-    const char *topic; /* The topic of one stray among them, or NULL. */
+    bool has_adoptable;      /* `topic adopt` may take some of the strays. */
+    const char *unadoptable; /* An internal topic whose strays it never takes, or NULL. */
 };
 
 /* One broker's report. A recording has only the tallies. */

@@ -28,6 +28,8 @@ fuzz_target(fuzz_block_principal SOURCES fuzz_block_principal.c ../broker/single
 fuzz_target(fuzz_undelete SOURCES fuzz_undelete.c ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_restore SOURCES fuzz_restore.c ../broker/tiered_fixture.c ../broker/three_broker_fixture.c
             ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_adopt SOURCES fuzz_adopt.c ../broker/node_fixture.c ../broker/three_broker_fixture.c
+            ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_sasl SOURCES fuzz_sasl.c USES server)
 fuzz_target(fuzz_policies SOURCES fuzz_policies.c ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_self_healing SOURCES fuzz_self_healing.c ../broker/node_fixture.c ../broker/single_broker_fixture.c

@@ -4,6 +4,7 @@
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_delete.h"
 
@@ -362,6 +363,7 @@ struct stale_check {
     const struct group_shard *shard;
     const struct image_topic *topic;
     bool was_deleted;
+    int64_t adopted_ms; /* STORED_KEY_OFFSETS_ADOPTED, or -1 */
 };
 
 static bool look_up_topic(void *ctx, struct wire_str name)
@@ -375,6 +377,8 @@ static bool look_up_topic(void *ctx, struct wire_str name)
         return false;
     }
     check->topic = groups_find_topic(check->shard->service, name);
+    check->adopted_ms = stored_table_number(check->shard->service->image, STORED_CLUSTER,
+                                            STORED_KEY_OFFSETS_ADOPTED);
     return true;
 }
 
@@ -388,6 +392,12 @@ static bool is_stale(void *ctx, const struct committed_offset *offset)
     ASSERT(image != NULL);
     if (held_offsets_may_return(image, &offset->value.topic_id, check->topic) ||
         held_offsets_may_return(image, offset_newest_topic_id(offset), check->topic)) {
+        return false;
+    }
+    /* The topic of an adopted offset may be adopted later. The topic id hides it until then. */
+    if (offset_latest_value(offset)->commit_timestamp_ms <= check->adopted_ms &&
+        check->adopted_ms >= 0 &&
+        !(check->was_deleted && uuid_is_zero(offset_newest_topic_id(offset)))) {
         return false;
     }
     if (check->topic == NULL) {

@@ -51,6 +51,9 @@ struct transactions {
     struct logger_limit warning;
     struct pattern_matcher patterns;
     struct txn_deletions deletions;
+    struct env_timer adopted_check; /* See adopted_transactions.c. */
+    struct list adopted_markers;
+    bool is_stopped;
 };
 
 /* A pass over all transactional IDs of a shard, in slices. */

@@ -1,6 +1,7 @@
 /* The transaction coordinator's state machine: loading, timeouts, ID expiry and request routing. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metrics/counters.h"
+#include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
 
 enum { ABORT_RETRY_MS = 500 };
@@ -179,12 +180,16 @@ struct transactions *transactions_new(struct env *env, const struct transactions
                               .config = *config,
                               .patterns = pattern_matcher_of(env)};
     env_post_init(&service->producer_ids_ready, on_producer_ids);
+    list_init(&service->adopted_markers);
     return service;
 }
 
 void transactions_stop(struct transactions *service)
 {
     coordinator_close(&service->coordinator);
+    service->is_stopped = true;
+    env_timer_cancel(service->env, &service->adopted_check);
+    rpc_cancel_entries(&service->adopted_markers);
     env_post_cancel(service->env, &service->producer_ids_ready);
 }
 

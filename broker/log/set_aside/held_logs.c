@@ -6,6 +6,7 @@
  * not return. */
 #include "broker/log/set_aside/held_logs.h"
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
 #define HELD_TAG      ".held"
@@ -267,6 +268,19 @@ static void hold_finished(struct task *task)
     }
 }
 
+static char *format_path(const char *dir_path, const char *topic, struct set_aside_key key,
+                         const int64_t *fields, bool is_held)
+{
+    struct bytes path = {0};
+    bytes_printf(&path, "%s/%.*s-%d%s%s%x", dir_path, TOPIC_BYTES_MAX, topic, (int)key.partition,
+                 is_held ? HELD_TAG : STRAY_TAG, UUID_TEXT(&key.topic_id), (unsigned)key.partition);
+    for (int i = 0; i < (is_held ? HELD_FIELDS : HELD_MARK_OFFSET); i++) {
+        bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
+    }
+    bytes_printf(&path, "%s", is_held ? "-delete" : "-stray");
+    return (char *)path.data;
+}
+
 /* Without a mark, the path is a stray's. */
 static char *path_for(const struct log_dir *dir, const struct dir_entry *entry,
                       const struct uuid *topic_id, int64_t bytes, const struct held_mark *mark)
@@ -281,15 +295,8 @@ static char *path_for(const struct log_dir *dir, const struct dir_entry *entry,
                                          at.offset,
                                          at.epoch,
                                          at.epoch_checksum};
-    struct bytes path = {0};
-    bytes_printf(&path, "%s/%.*s-%d%s%s%x", dir->path, TOPIC_BYTES_MAX, entry->topic,
-                 (int)entry->partition, mark != NULL ? HELD_TAG : STRAY_TAG, UUID_TEXT(topic_id),
-                 (unsigned)entry->partition);
-    for (int i = 0; i < (mark != NULL ? HELD_FIELDS : HELD_MARK_OFFSET); i++) {
-        bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
-    }
-    bytes_printf(&path, "%s", mark != NULL ? "-delete" : "-stray");
-    return (char *)path.data;
+    return format_path(dir->path, entry->topic, (struct set_aside_key){*topic_id, entry->partition},
+                       fields, mark != NULL);
 }
 
 char *held_logs_stray_path(const struct log_dir *dir, const struct dir_entry *entry)
@@ -357,11 +364,12 @@ int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t par
     return exists ? INT64_MAX : -1;
 }
 
-bool held_logs_has_stray(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition)
+const struct set_aside_item *held_logs_find_stray(const struct log_dir *dir,
+                                                  const struct uuid *topic_id, int32_t partition)
 {
     const struct set_aside_item *held =
         find_held(dir, (struct set_aside_key){*topic_id, partition});
-    return held != NULL && held->kind == SET_ASIDE_UNASSIGNED;
+    return held != NULL && held->kind == SET_ASIDE_UNASSIGNED ? held : NULL;
 }
 
 /* A full disk must not prevent the undelete, and a missing directory is the caller's concern. */
@@ -451,4 +459,81 @@ bool held_logs_delay_open(struct log *log)
         task_submit(&task->task, dir->bulk_queue);
     }
     return true;
+}
+
+struct conversion {
+    struct task task;
+    char *from;
+    char topic[LOG_NAME_MAX];
+    struct set_aside_key key;
+    struct offset_list segments;
+    log_done_fn *done;
+    void *ctx;
+};
+
+static enum err convert_stray(struct conversion *t, struct env_fs *fs)
+{
+    struct err_text *text = &t->task.text;
+    LOCAL_BYTES(content);
+    LOCAL_FILE(file);
+    AUTO_FREE char *id_path = path_join(t->from, PARTITION_METADATA_FILE);
+    AUTO_FREE char *name_path = path_join(t->from, TOPIC_NAME_FILE);
+    enum checked_state state = CHECKED_ABSENT;
+    RETURN_IF_ERROR(checked_file_read(fs, id_path, &content, &state, text));
+    RETURN_IF_ERROR(segment_list_offsets(fs, t->from, SEGMENT_RECORDS, &t->segments, text));
+    if (t->segments.count == 0 || content.size == 0 ||
+        partition_metadata_parse(content.data, content.size, &t->key.topic_id, NULL) != ERR_NONE) {
+        return ERR_NONE; /* It stays an ordinary stray, which the broker reports. */
+    }
+    /* The checkpoints have forgotten the log. Its age ranks it below any later copy. */
+    int64_t last_segment = t->segments.items[t->segments.count - 1];
+    int64_t fields[HELD_FIELDS] = {
+        [HELD_START] = t->segments.items[0], [HELD_RECOVERY_POINT] = last_segment};
+    RETURN_IF_ERROR(
+        segment_open_file(fs, t->from, last_segment, ".log", ENV_OPEN_READ, &file, text));
+    RETURN_IF_ERROR(env_fs_modified(fs, file, &fields[HELD_SINCE_MS], text));
+    if (strlen(t->topic) > TOPIC_BYTES_MAX) {
+        RETURN_IF_ERROR(env_fs_replace(fs, name_path, t->topic, strlen(t->topic), text));
+    }
+    AUTO_FREE char *to = format_path(t->task.path, t->topic, t->key, fields, false);
+    RETURN_IF_ERROR(env_fs_rename(fs, t->from, to, text));
+    return env_fs_sync_dir(fs, t->task.path, text);
+}
+
+static void conversion_run(struct task *task, struct env_fs *fs)
+{
+    task->error = convert_stray(CONTAINER_OF(task, struct conversion, task), fs);
+}
+
+static void conversion_finished(struct task *task)
+{
+    struct conversion *t = CONTAINER_OF(task, struct conversion, task);
+    t->done(t->ctx, task->error, &task->text);
+}
+
+static void conversion_release(struct task *task)
+{
+    mem_free(CONTAINER_OF(task, struct conversion, task)->from);
+    mem_free(CONTAINER_OF(task, struct conversion, task)->segments.items);
+}
+
+int held_logs_convert_strays(struct log_dir *dir, log_done_fn *done, void *ctx)
+{
+    static const struct task_ops task_ops = {conversion_run, conversion_finished,
+                                             conversion_release};
+    int count = 0;
+    FOR_EACH_SET_ASIDE(item, dir) {
+        if (item->kind == SET_ASIDE_STRAY && item->partition >= 0 &&
+            strstr(item->name, ABANDONED_TAG) == NULL) {
+            struct conversion *task = task_new(sizeof *task, dir, NULL, &task_ops);
+            task->from = mem_strdup(item->path);
+            snprintf(task->topic, sizeof task->topic, "%s", item->topic);
+            task->key.partition = item->partition;
+            task->done = done;
+            task->ctx = ctx;
+            task_submit(&task->task, dir->bulk_queue);
+            count++;
+        }
+    }
+    return count;
 }

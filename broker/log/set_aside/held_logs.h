@@ -5,6 +5,7 @@
  * may have been empty or old. */
 #pragma once
 
+#include "broker/log/log.h"
 #include "broker/log/set_aside/set_aside.h"
 
 struct dir_entry;
@@ -21,7 +22,12 @@ void held_logs_add_closed(struct log *log, struct held_mark mark);
  * copies, the one with the highest result is the most recent. */
 int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t partition,
                        const struct uuid *topic_id);
-bool held_logs_has_stray(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition);
+/* Renames the strays that have Apache Kafka's kind of name, so that they are unassigned ones at the
+ * next start. Returns the number of times that `done` will run. */
+int held_logs_convert_strays(struct log_dir *dir, log_done_fn *done, void *ctx);
+/* Returns the partition's unassigned stray, or NULL. */
+const struct set_aside_item *held_logs_find_stray(const struct log_dir *dir,
+                                                  const struct uuid *topic_id, int32_t partition);
 /* Ensures that a directory never returns, because the broker has a newer copy. A held log is
  * erased, and an unassigned stray becomes an ordinary one. */
 void held_logs_abandon(struct log_dir *dir, struct set_aside_item *item);

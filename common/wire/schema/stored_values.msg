@@ -93,3 +93,9 @@ data stored_restore_progress versions 0 flexible 0- key 20015
     first_offset int64 0-
   omission string 0-
   error_message string 0-
+
+data stored_adopted_transaction versions 0 flexible 0- key 20025
+  partition int32 0-
+  producer_id int64 0-
+  first_offset int64 0-
+  commits bool 0-

@@ -146,6 +146,7 @@ extern const struct action_ops action_token_renew;
 extern const struct action_ops action_topic_grow;
 
 /* topic_create.c */
+extern const struct action_ops action_topic_adopt;
 extern const struct action_ops action_topic_create;
 
 /* topic_delete.c */

@@ -14,9 +14,11 @@ static void add_total(struct arena *arena, struct set_aside_report *r,
     struct set_aside_tally *tally = is_unexplained ? &r->unexplained : &r->kept;
     tally->count = MIN(tally->count + MAX(total->item_count, 0), INT32_MAX);
     tally->bytes = model_sum(tally->bytes, MAX(total->size_bytes, 0));
-    /* The advice should name one of the operator's topics, and not an internal one. */
-    if (is_stray && (tally->topic == NULL || starts_with(tally->topic, "__"))) {
-        tally->topic = wire_str_dup(arena, total->topic);
+    if (wire_str_is(total->topic, "__transaction_state") ||
+        wire_str_is(total->topic, "__remote_log_metadata")) {
+        tally->unadoptable = wire_str_dup(arena, total->topic);
+    } else {
+        tally->has_adoptable |= is_stray;
     }
 }
 

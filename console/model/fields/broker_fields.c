@@ -235,7 +235,8 @@ struct field_table set_aside_entry_fields = TABLE(
 static struct field_table tally_fields = TABLE(
     {1, AT(count), FIELD_BOUNDED, .max = INT32_MAX},
     {2, AT(bytes), FIELD_NUMBER},
-    {3, AT(topic), FIELD_TEXT, TOPIC},
+    {3, AT(unadoptable), FIELD_TEXT, TOPIC},
+    {4, AT(has_adoptable), FIELD_FLAG},
 );
 #undef OWNER
 

@@ -105,6 +105,10 @@ static const struct sample {
     {STORED_GROUP_CONFIG_RESERVE, "-1050", "User:ann", "300", "@v0:000000000000012c00",
      "{'number':300}"},
     /* Release 0.10.0 does not have the tables below, so they have only one format. */
+    {STORED_ADOPTED_TRANSACTIONS, "-1080", ID "/0",
+     "@v0:00000003000000000000000700000000000000050100",
+     "@v0:00000003000000000000000700000000000000050100",
+     "{'partition':3,'producerId':7,'firstOffset':5,'commits':true}"},
     {STORED_DELETED_BACKUPS, "-1060", ID, "@v0:00000000000000090000000000000005026f0000000300",
      "@v0:00000000000000090000000000000005026f0000000300",
      "{'expiresMs':9,'deletedMs':5,'name':'o','partitionCount':3}"},
