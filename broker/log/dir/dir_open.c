@@ -180,7 +180,6 @@ static enum err repair_checked(struct open_task *t, struct env_fs *fs, const cha
 static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
-    t->replay.has_own_checkpoints = true;
     for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
         const char *name = dir_checkpoint_names[i];
         enum checked_state state = CHECKED_ABSENT;
@@ -188,7 +187,6 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
         if (e != ERR_NONE || state == CHECKED_ABSENT) {
             continue;
         }
-        t->replay.has_own_checkpoints &= state != CHECKED_UNVERIFIED;
         if (state != CHECKED_LOST && checkpoint_parse(t->content.data, t->content.size,
                                                       &t->checkpoints[i], NULL) == ERR_NONE) {
             e = repair_checked(t, fs, name, state);

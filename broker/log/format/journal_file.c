@@ -72,7 +72,10 @@ void journal_header_format(const struct journal_header *header, uint8_t block[EN
 
 void journal_commit_add(struct bytes *commit, const struct journal_entry *entry)
 {
-    size_t name_size = strlen(entry->partition) + 1;
+    /* The topic id is a part of the name field, where 0.10.0 ignores it. */
+    size_t text_size = strlen(entry->partition) + 1;
+    bool has_id = text_size + JOURNAL_TOPIC_ID_BYTES <= LOG_NAME_MAX;
+    size_t name_size = text_size + (has_id ? JOURNAL_TOPIC_ID_BYTES : 0);
     if (commit->size == 0) {
         (void)bytes_extend(commit, JOURNAL_COMMIT_HEADER_BYTES);
     }
@@ -83,7 +86,11 @@ void journal_commit_add(struct bytes *commit, const struct journal_entry *entry)
     at = put(at, entry->position, 4);
     at = put(at, (int64_t)entry->size, 4);
     at = put(at, (int64_t)name_size, 2);
-    memcpy(at, entry->partition, name_size);
+    memcpy(at, entry->partition, text_size);
+    if (has_id) {
+        memcpy(at + text_size, &entry->topic_id, sizeof entry->topic_id);
+        at[name_size - 1] = '\0';
+    }
 }
 
 void journal_commit_seal(struct bytes *commit, uint64_t id, int64_t sequence)
@@ -149,6 +156,12 @@ static bool parse_entry(struct wire_in *in, struct journal_entry *entry)
     size_t name_size = wire_get_u16(in);
     entry->partition = (const char *)wire_get_raw(in, name_size);
     entry->data = wire_get_raw(in, entry->size);
+    entry->topic_id = uuid_zero();
+    if (in->error == ERR_NONE && name_size > JOURNAL_TOPIC_ID_BYTES &&
+        entry->partition[name_size - JOURNAL_TOPIC_ID_BYTES - 1] == '\0') {
+        memcpy(&entry->topic_id, entry->partition + name_size - JOURNAL_TOPIC_ID_BYTES,
+               sizeof entry->topic_id);
+    }
     return in->error == ERR_NONE && entry->base_offset >= 0 && entry->size > 0 && name_size > 0 &&
            name_size <= LOG_NAME_MAX && entry->partition[name_size - 1] == '\0' &&
            strchr(entry->partition, '/') == NULL &&

@@ -15,7 +15,8 @@ enum {
     JOURNAL_RING_POSITION = JOURNAL_HEADER_COPIES * ENV_BLOCK_BYTES,
     JOURNAL_MAX_BYTES = 256 << 20,
     JOURNAL_COMMIT_HEADER_BYTES = 24,
-    JOURNAL_ENTRY_HEADER_BYTES = 30 /* without the partition's name */
+    JOURNAL_ENTRY_HEADER_BYTES = 30, /* without the partition's name and topic id */
+    JOURNAL_TOPIC_ID_BYTES = 17
 };
 
 struct journal_header {
@@ -28,6 +29,7 @@ struct journal_header {
 /* Bytes that were appended to a segment file. */
 struct journal_entry {
     const char *partition; /* TOPIC-PARTITION */
+    struct uuid topic_id;  /* zero if 0.10.0 wrote the entry, or the name is very long */
     uint32_t marker;       /* See journal_marker_path(). */
     int64_t base_offset;   /* of the segment */
     int64_t position;

@@ -103,7 +103,8 @@ bool journal_round_has_room(const struct sync_round *round, const struct log *lo
                             int64_t queued_bytes)
 {
     size_t headers_bytes =
-        JOURNAL_COMMIT_HEADER_BYTES + 2 * (JOURNAL_ENTRY_HEADER_BYTES + strlen(log->name) + 1);
+        JOURNAL_COMMIT_HEADER_BYTES +
+        2 * (JOURNAL_ENTRY_HEADER_BYTES + strlen(log->name) + 1 + JOURNAL_TOPIC_ID_BYTES);
     size_t bytes = round->commit.content.size + headers_bytes + log->activity->journal.copy.size;
     return (int64_t)bytes + queued_bytes <= commit_max_bytes(&log->dir->journal);
 }
@@ -171,6 +172,7 @@ void journal_on_write(struct log *log, const struct segment_write *write, bool c
 static void add_entry(const struct log *log, struct bytes *content, struct journal_entry entry)
 {
     entry.partition = log->name;
+    entry.topic_id = log->topic_id;
     entry.marker = log->journal_marker;
     journal_commit_add(content, &entry);
 }

@@ -157,11 +157,18 @@ static enum err check_id_copy(struct env_fs *fs, const char *log_path, struct er
     return state == CHECKED_UNVERIFIED || content.size == 0 ? ERR_STALE : ERR_NONE;
 }
 
+static enum err check_topic_id(struct env_fs *fs, const char *log_path, const struct uuid *topic_id,
+                               struct err_text *text)
+{
+    bool matches = false;
+    RETURN_IF_ERROR(topic_id_file_match(fs, log_path, topic_id, false, &matches, text));
+    return matches ? ERR_NONE : ERR_STALE;
+}
+
 /* Returns ERR_STALE if the topic may have been created again since the entry was written. A broker
  * that creates a topic writes its id before any record, so a missing id is not such a sign. Commit
  * points of only other markers are from another time than the journal. */
-static enum err check_same_topic(const struct journal_replay *replay,
-                                 const struct commit_points *points,
+static enum err check_same_topic(const struct commit_points *points,
                                  const struct journal_entry *entry, struct env_fs *fs,
                                  const char *log_path, struct err_text *text)
 {
@@ -172,17 +179,15 @@ static enum err check_same_topic(const struct journal_replay *replay,
             continue;
         }
         if (point->marker == entry->marker) {
-            bool matches = false;
-            RETURN_IF_ERROR(
-                topic_id_file_match(fs, log_path, &point->topic_id, false, &matches, text));
-            return matches ? ERR_NONE : ERR_STALE;
+            return check_topic_id(fs, log_path, &point->topic_id, text);
         }
         has_other_marker = true;
     }
     if (has_other_marker) {
         return ERR_STALE;
     }
-    return replay->has_own_checkpoints ? ERR_NONE : check_id_copy(fs, log_path, text);
+    return uuid_is_zero(&entry->topic_id) ? check_id_copy(fs, log_path, text)
+                                          : check_topic_id(fs, log_path, &entry->topic_id, text);
 }
 
 /* Returns ERR_STALE if another segment begins among the entries' offsets. */
@@ -264,7 +269,7 @@ static enum err check_without_marker(const struct journal_replay *replay,
     if (has_all || replay->follows_clean_shutdown) {
         return has_all ? ERR_NONE : ERR_STALE;
     }
-    RETURN_IF_ERROR(check_same_topic(replay, points, entries.first, fs, log_path, text));
+    RETURN_IF_ERROR(check_same_topic(points, entries.first, fs, log_path, text));
     RETURN_IF_ERROR(check_not_rolled(entries, fs, log_path, text));
     return check_continuation(entries, fs, file, text);
 }

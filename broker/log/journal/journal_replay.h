@@ -9,9 +9,6 @@ struct journal_replay {
     const struct checkpoint *recovery_points;
     struct env_file *lock;       /* the descriptor for syncfs; NULL to sync each file */
     bool follows_clean_shutdown; /* Another broker has used the directory since the crash. */
-    /* No offset checkpoint lacks its copy; a new directory has none yet. Kafka writes those files
-     * when it deletes a partition (LogManager.asyncDelete), which removes the copies. */
-    bool has_own_checkpoints;
     /* Results. */
     int64_t restored_bytes; /* The segments lacked these bytes. */
     size_t restored_segments;

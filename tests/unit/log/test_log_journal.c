@@ -312,7 +312,7 @@ static void test_replay_with_damaged_topic_id(void **state)
     }
 }
 
-/* Either kind of copy shows that no other broker has created the topic again. */
+/* The entries' topic id shows that no other broker has created the topic again. */
 static void test_replay_without_commit_points(void **state)
 {
     (void)state;
@@ -325,9 +325,10 @@ static void test_replay_without_commit_points(void **state)
         lose_five_records(fx);
         sim_disk_remove(fx->node, marker);
         sim_disk_remove(fx->node, DIR "/" COMMIT_POINTS_FILE);
-        sim_disk_remove(fx->node, has_id_copy ? DIR
-                                      "/recovery-point-offset-checkpoint" CHECKED_COPY_SUFFIX
-                                              : ID_FILE CHECKED_COPY_SUFFIX);
+        sim_disk_remove(fx->node, DIR "/recovery-point-offset-checkpoint" CHECKED_COPY_SUFFIX);
+        if (!has_id_copy) {
+            sim_disk_remove(fx->node, ID_FILE CHECKED_COPY_SUFFIX);
+        }
         reopen(fx);
         assert_int_equal(log_end(fx->log), 6);
         assert_int_equal(set_aside_journals(fx), 0);
