@@ -79,11 +79,13 @@ static enum kafka_error check_adoption(struct adoption *self)
                         "topic %s cannot be adopted; the cluster creates a new one", self->name);
     }
     if (image_topic_by_id(image, &request->topic_id) != NULL ||
-        backups_keep_deleted(image, &request->topic_id)) {
-        return ERR_FAIL(&self->text, KAFKA_TOPIC_ALREADY_EXISTS,
-                        "topic id %s belongs to a live or deleted topic of this cluster; see "
-                        "`barnabas topic list-deleted`",
-                        UUID_TEXT(&request->topic_id));
+        backups_keep_deleted(image, &request->topic_id) ||
+        held_topic_was_purged(image, &request->topic_id)) {
+        return ERR_FAIL(
+            &self->text, KAFKA_TOPIC_ALREADY_EXISTS,
+            "topic id %s belongs to a live, deleted or purged topic of this cluster; see "
+            "`barnabas topic list-deleted`",
+            UUID_TEXT(&request->topic_id));
     }
     if (request->partitions.count > controller->config.max_partitions_per_request ||
         stored_table_room(image, STORED_UNDELETED) == 0 ||

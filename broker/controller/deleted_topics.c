@@ -17,6 +17,7 @@
 #include "broker/controller/backup_rows.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
+#include "broker/controller/topic_purges.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
@@ -305,10 +306,21 @@ static void prune_former_names(const struct image *image, struct record_list *re
 {
     FOR_EACH_ROW(row, image, STORED_FORMER_NAMES, "") {
         if (image_topic_by_id(image, &row->parts.topic_id) == NULL &&
-            !held_topic_exists(image, &row->parts.topic_id)) {
+            !backups_keep_deleted(image, &row->parts.topic_id)) {
             stored_table_delete(records, STORED_FORMER_NAMES, row->key);
         }
     }
+}
+
+static const char *explain_expiry(const struct controller *controller,
+                                  const struct held_topic *topic)
+{
+    if (expiry_ms(topic, INT64_MAX) <= env_expiry_ms(controller->env)) {
+        return "deleted.topic.retention.ms has passed";
+    }
+    return find_older_node(controller, false) >= 0
+               ? "a broker that cannot hold topics has registered"
+               : "the cluster's deleted.topic.retention.ms was lowered";
 }
 
 /* Appends the removal of the expired topics and, if `is_crowded`, of the excess. */
@@ -327,6 +339,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         }
         ARRAY_SORT(list.items, list.count, by_usage);
     }
+    struct audit_batch audit = {0};
     int64_t limit_ms = hold_limit_ms(controller);
     int64_t kept = 0;
     FOR_EACH_ITEM(entry, list) {
@@ -336,18 +349,23 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         if (is_crowded ? is_expired || kept > KEPT_PARTS
                        : is_expired && records.count < STORED_PARTS_MAX) {
             held_topic_remove(&records, &entry->topic);
-            env_info(controller->env, "controller: purging deleted topic %.*s: %s",
-                     (int)entry->topic.name.size, entry->topic.name.data,
-                     is_expired ? "deleted.topic.retention.ms has passed"
-                                : "too many deleted topics are held");
+            audit_add(&audit, "the controller",
+                      "ended the hold of deleted topic %.*s with id %s: %s",
+                      (int)entry->topic.name.size, entry->topic.name.data,
+                      UUID_TEXT(&entry->topic.topic_id),
+                      is_expired ? explain_expiry(controller, &entry->topic)
+                                 : "too many deleted topics are held");
         }
     }
     prune_former_names(controller->image, &records);
     backup_rows_prune(controller, &records);
     restores_prune(controller, &records);
     adopt_topic_prune(controller->image, &records);
-    if (records.count > 0) {
-        (void)controller_append(controller, &records, false); /* A failure is logged. */
+    if (records.count > 0 && controller_append(controller, &records, false) == ERR_NONE) {
+        ASSERT(!list_empty(&controller->uncommitted));
+        CONTAINER_OF(controller->uncommitted.prev, struct uncommitted_batch, node)->audit = audit;
+    } else {
+        audit_write(controller->env, &audit, false); /* Some batches may have been appended. */
     }
     record_list_free(&records);
 }
@@ -485,7 +503,8 @@ static void list_deleted(struct controller *controller, struct api_call *call)
     struct held_list list = list_held(controller->image, call->arena);
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
     ITEMS_RESERVE(call->arena, response->topics,
-                  list.count + stored_table_count(controller->image, STORED_DELETED_BACKUPS));
+                  list.count + stored_table_count(controller->image, STORED_TOPIC_PURGES) +
+                      stored_table_count(controller->image, STORED_DELETED_BACKUPS));
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;
         if (expiry_ms(topic, limit_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
@@ -541,6 +560,9 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
                           is_stranded(image, saved, request->leaving_broker_id));
             task_count_items(controller, topic.part_count);
         }
+    }
+    if (request->includes_purges) {
+        topic_purges_list(controller, call);
     }
 }
 
@@ -765,15 +787,13 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
 {
     const struct alter_deleted_topic_request *request = call->request;
     const struct alter_deleted_topic_response *response = call->response;
+    if (request->purge) {
+        topic_purges_begin(controller, call, records);
+        return;
+    }
     struct held_topic topic;
-    struct stored_deleted_backup backup;
-    const struct stored_row *backup_row =
-        stored_table_find(controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&request->topic_id));
-    bool is_held = held_topic_get(controller->image, &request->topic_id, call->arena, &topic);
-    if (!is_held && request->purge && stored_row_read(backup_row, call->arena, &backup)) {
-        topic = (struct held_topic){.name = backup.name, .topic_id = request->topic_id};
-    } else if (!is_held) {
-        if (request->purge || !is_undeleted(controller->image, request)) {
+    if (!held_topic_get(controller->image, &request->topic_id, call->arena, &topic)) {
+        if (!is_undeleted(controller->image, request)) {
             REFUSE_UNDELETE(
                 call, UNKNOWN_TOPIC_OR_PARTITION,
                 "no deleted topic with id %s is held; it may have expired or been purged",
@@ -781,21 +801,16 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         }
         return;
     }
-    if (!request->purge) {
-        undelete_as_requested(controller, call, &topic, records);
-    }
+    undelete_as_requested(controller, call, &topic, records);
     if (response->error_code != KAFKA_NONE || request->validate_only) {
         record_list_truncate(records, 0);
         audit_discard(&controller->audit);
         return;
     }
-    if (backup_row != NULL) {
-        stored_table_delete(records, STORED_DELETED_BACKUPS, backup_row->key);
+    if (stored_table_has(controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic.topic_id))) {
+        stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic.topic_id));
     }
-    if (is_held) {
-        held_topic_remove(records, &topic);
-    }
-    controller_audit(controller, call, "%s topic %.*s with id %s",
-                     request->purge ? "purged deleted" : "undeleted", (int)topic.name.size,
+    held_topic_remove(records, &topic);
+    controller_audit(controller, call, "undeleted topic %.*s with id %s", (int)topic.name.size,
                      topic.name.data, UUID_TEXT(&topic.topic_id));
 }

@@ -117,3 +117,10 @@ void held_topic_remove(struct record_list *records, const struct held_topic *top
     }
     stored_table_delete(records, STORED_HELD_TOPICS, UUID_TEXT(&topic->topic_id));
 }
+
+bool held_topic_was_purged(const struct image *image, const struct uuid *id)
+{
+    return !uuid_is_zero(id) &&
+           stored_table_number(image, STORED_TOPIC_PURGES, UUID_TEXT(id)) >= 0 &&
+           image_topic_by_id(image, id) == NULL && !held_topic_exists(image, id);
+}

@@ -3,8 +3,8 @@
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
  * struct held_topic_state in pieces. STORED_UNDELETED has the first leader epoch of each live topic
  * that was undeleted or adopted. An undelete under another name moves the struct held_topic to
- * STORED_FORMER_NAMES, where it stays while the topic is live or held. The indexes there count from
- * 0, oldest first. Threading is as in image.h. */
+ * STORED_FORMER_NAMES, where it stays while the topic is live, held or backed up. The indexes there
+ * count from 0, oldest first. Threading is as in image.h. */
 #pragma once
 
 #include "broker/metadata/stored_tables.h"
@@ -39,6 +39,8 @@ void held_topic_remove(struct record_list *records, const struct held_topic *top
 
 /* Returns true if a live topic was deleted and then undeleted. `image` may be NULL. */
 bool held_topic_was_undeleted(const struct image *image, const struct uuid *id);
+/* Returns true if an operator has purged the topic, so that any copy of it is to be erased. */
+bool held_topic_was_purged(const struct image *image, const struct uuid *id);
 /* Returns true if a live or held topic has ever had another name. `image` may be NULL. */
 bool held_topic_was_renamed(const struct image *image, const struct uuid *id);
 /* Returns the name with which such a topic was created, in `arena`, or else `name`. */

@@ -112,6 +112,10 @@ struct set_aside_verdict set_aside_judge(const struct set_aside_facts *facts)
     if (facts->is_in_use || (item->may_return && facts->is_assigned_here && !facts->has_log_here)) {
         return keep(SET_ASIDE_STEP_NONE, "the replica is assigned to this broker again");
     }
+    if (facts->is_purged) {
+        return (struct set_aside_verdict){SET_ASIDE_RECLAIMABLE, SET_ASIDE_STEP_ERASE,
+                                          "its topic was purged", -1};
+    }
     if (item->kind == SET_ASIDE_HELD) {
         return judge_held_log(facts);
     }

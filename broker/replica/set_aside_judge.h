@@ -14,6 +14,7 @@ struct set_aside_facts {
     int64_t now_ms; /* env_expiry_ms() */
     bool is_in_use;
     bool has_session; /* The controller has answered recently, so the metadata is current. */
+    bool is_purged;   /* An operator has purged the topic with the item's topic id. */
     /* These describe the live topic with the item's topic id. */
     bool is_live;
     const struct image_partition *partition; /* NULL if it lacks the item's partition */

@@ -183,14 +183,15 @@ static struct set_aside_facts gather_facts(struct replica_manager *manager,
                                            const struct image_topic *topic,
                                            const struct held_topic *held)
 {
-    struct set_aside_facts facts = {.item = item,
-                                    .now_ms = env_expiry_ms(manager->env),
-                                    .is_in_use = set_aside_is_in_use(dir, item),
-                                    .has_session =
-                                        env_now_ms(manager->env) < manager->isolation.expires_ms,
-                                    .is_held = held_topic_exists(manager->image, &item->topic_id),
-                                    .deleted_offset = -1,
-                                    .hold_expires_ms = -1};
+    struct set_aside_facts facts = {
+        .item = item,
+        .now_ms = env_expiry_ms(manager->env),
+        .is_in_use = set_aside_is_in_use(dir, item),
+        .has_session = env_now_ms(manager->env) < manager->isolation.expires_ms,
+        .is_purged = held_topic_was_purged(manager->image, &item->topic_id),
+        .is_held = held_topic_exists(manager->image, &item->topic_id),
+        .deleted_offset = -1,
+        .hold_expires_ms = -1};
     if (topic != NULL) {
         gather_live_facts(manager, topic, &facts);
     }

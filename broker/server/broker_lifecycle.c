@@ -340,6 +340,7 @@ static void on_heartbeat(void *ctx, const void *body)
     }
     int64_t delay_ms = log_position_report_prepare(broker, response);
     delay_ms = disk_usage_report_prepare(broker, response, delay_ms);
+    delay_ms = purge_report_delay_ms(broker, delay_ms);
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
@@ -464,6 +465,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     request->confirms_logs = true;
     log_position_report_fill(broker, request);
     disk_usage_report_fill(broker, request);
+    purge_report_fill(broker, request);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 

@@ -10,6 +10,7 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/controller_request.h"
+#include "broker/server/purge_report.h"
 #include "broker/server/broker.h"
 #include "broker/server/failure_detector.h"
 #include "broker/server/own_principals.h"
@@ -152,6 +153,7 @@ struct broker {
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
     struct failure_detector failure_detector;
+    struct purge_report purge;
     struct clock_check *clock_check; /* NULL until the directories are formatted. */
     struct own_principals own_principals;
     struct list probes;           /* Liveness probes in progress. */

@@ -7,6 +7,7 @@
  * lost metadata could explain why the topic is missing.
  *
  * Source: KIP-405, KIP-950. */
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/tier/tier_internal.h"
 
@@ -58,6 +59,7 @@ bool tier_owns_orphan(const struct tiered_partition *partition)
     }
     /* Controllers that were formatted again have lost the metadata topic together with this one. */
     if (tier_mode_saw_removal(partition->mode) ||
+        held_topic_was_purged(tier->config.image, &remote->topic_id) ||
         (remote_log_is_complete(remote) && !tier->config.was_quorum_recovered(tier->config.ctx))) {
         return true;
     }
@@ -67,7 +69,7 @@ bool tier_owns_orphan(const struct tiered_partition *partition)
             partition, LOGGER_WARN,
             "topic id %s has %zu remote segments, but no tiered topic has that id. They "
             "are kept, because the metadata quorum was once recovered or " REMOTE_LOG_METADATA_TOPIC
-            " has lost records. If the topic was deleted, delete its objects by hand",
+            " has lost records. If the topic was deleted, run `barnabas topic purge` with its id",
             UUID_TEXT(&remote->topic_id), remote->segment_count);
     }
     return false;

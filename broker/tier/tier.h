@@ -13,8 +13,10 @@
 struct broker_settings;
 struct log;
 struct log_damage;
+struct purge_pass;
 struct rpc;
 struct rpc_batcher;
+struct stored_topic_purge;
 struct topic_creator;
 
 struct tier;             /* The tiered storage of one broker. */
@@ -49,6 +51,11 @@ void tier_apply(struct tier *tier, const struct image_delta *delta);
 bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx);
 /* Frees the tier, after tier_stop() or a simulated crash. Every replica must have been detached. */
 void tier_free(struct tier *tier);
+
+/* Adds the object store to a pass (log/dir/purge_pass.h) that has no remains yet. Objects without
+ * metadata are deleted only if the topic is known to have been this cluster's. */
+void tier_purge_topic(struct tier *tier, struct purge_pass *pass,
+                      const struct stored_topic_purge *purge);
 
 /* A failure that has not been followed by a success. */
 struct tier_failure {

@@ -122,6 +122,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                 &wire_stored_deleted_backup, .is_valid = is_valid_deleted_backup},
     [STORED_BACKUP_PURGES] = {"backup-purges", "-1061", 200000, STORED_BY_TOPIC,
                               .schema = &wire_stored_purge},
+    [STORED_TOPIC_PURGES] = {"topic-purges", "-1070", 4096, STORED_BY_TOPIC,
+                             .schema = &wire_stored_topic_purge},
     [STORED_ADOPTED_TRANSACTIONS] = {"adopted-transactions", "-1080", ADOPTION_TRANSACTIONS_MAX,
                                      STORED_BY_PART, .schema = &wire_stored_adopted_transaction},
 };

@@ -360,7 +360,8 @@ static void run_loop(struct runner *p)
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);
     p->executor.timeout_ms = p->timeout_ms;
     p->executor.host = (struct action_host){&p->session.loop, p->options->target.settings,
-                                            p->options->target.read_only || p->options->dry_run};
+                                            p->options->target.read_only || p->options->dry_run,
+                                            p->options->has_timeout ? p->options->timeout_ms : 0};
     poll_set_interval(p->session.poll, POLL_MIN_GAP_MS);
     set_poll_scope(p);
     session_run(&p->session);

@@ -179,9 +179,10 @@ int backup_list_run(const struct options *o)
 int backup_list_deleted_topics(const struct options *o)
 {
     struct backup_listing l = {.api_key = WIRE_LIST_DELETED_TOPICS};
-    if (!read_listing(
-            &l, o, &(struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true},
-            &held_topic_fields)) {
+    if (!read_listing(&l, o,
+                      &(struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
+                                                            .includes_purges = true},
+                      &held_topic_fields)) {
         return 3;
     }
     const struct list_deleted_topics_response *held = l.response;

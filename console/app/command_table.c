@@ -175,8 +175,7 @@ static const struct command commands[] = {
      "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
      "NAME may be a topic id or a pattern",
      .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
-    {"topic list-deleted", "",
-     "list the deleted topics that are held or backed up, with their expiry",
+    {"topic list-deleted", "", "list the deleted topics that are held, backed up or being purged",
      .run = backup_list_deleted_topics, .formats = "csv"},
     {"topic undelete", "NAME...",
      "bring back held topics with their settings and group offsets; NAME may be a topic id or a "
@@ -184,7 +183,8 @@ static const struct command commands[] = {
      .action = &action_topic_undelete, .options = "as replace allow-loss",
      .confirm = "NAME with --replace, or cluster to replace several", .example = "orders"},
     {"topic purge", "NAME",
-     "erase all deleted topics of this name and their recovery points now; NAME may be the id of "
+     "erase all deleted topics of this name and their recovery points, and wait for every broker; "
+     "NAME may be the id of "
      "one",
      .action = &action_topic_purge, .confirm = "NAME", .example = "orders --confirm orders"},
     {"topic truncate", "TOPIC[-PARTITION] [TO]",

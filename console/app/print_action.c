@@ -62,6 +62,20 @@ void print_plan(const struct action *a, const struct target *t, FILE *to)
     }
 }
 
+static void print_wait_reason(struct progress_printer *p, const char *reason, int64_t now_ms)
+{
+    bool is_due = p->wait_reason[0] == '\0' || now_ms - p->wait_printed_ms >= LINE_EVERY_MS;
+    if (reason[0] == '\0') {
+        p->wait_reason[0] = '\0';
+    } else if (is_due && !str_equal(reason, p->wait_reason)) {
+        print_progress_end(p);
+        fputs("barnabas: waiting: ", stderr);
+        print_advice(reason, p->target, stderr);
+        text_format(p->wait_reason, "%s", reason);
+        p->wait_printed_ms = now_ms;
+    }
+}
+
 void print_progress(struct progress_printer *p, const struct action *a, int64_t now_ms)
 {
     char status[TEXT_MAX] = "";
@@ -69,13 +83,7 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     const char *term = getenv("TERM");
     struct action_progress t = action_progress(a);
     bool copies = copy_progress_applies(a) && a->copy.total_bytes > 0;
-    bool waiting = action_is_running(a) && a->copy.wait_reason[0] != '\0';
-    if (waiting && !p->waiting) {
-        print_progress_end(p);
-        fputs("barnabas: waiting: ", stderr);
-        print_advice(a->copy.wait_reason, p->target, stderr);
-    }
-    p->waiting = waiting;
+    print_wait_reason(p, action_is_running(a) ? a->copy.wait_reason : "", now_ms);
     if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
         return;
     }

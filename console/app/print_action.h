@@ -11,7 +11,8 @@ struct progress_printer {
     int done;
     int64_t printed_ms;
     int64_t paused_ms;
-    bool waiting;
+    char wait_reason[TEXT_MAX]; /* The last one that was printed, or empty. */
+    int64_t wait_printed_ms;
     bool line_open; /* The terminal's cursor is on a progress bar. */
 };
 

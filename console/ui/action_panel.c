@@ -136,6 +136,9 @@ static void add_progress(struct lines *l, const struct action *a)
              a->state == ACTION_VERIFYING
                  ? "Request accepted. Waiting for the change to take effect."
                  : "Request sent. Waiting for the response.");
+    if (a->copy.wait_reason[0] != '\0') {
+        text_add(add_line(l, "", STYLE_WARNING), "Waiting: %s", a->copy.wait_reason);
+    }
     if (a->stop) {
         text_add(add_line(l, "", STYLE_KEY),
                  "Stopping after this batch.   Esc: continue in background");

@@ -76,6 +76,7 @@ unit_test(test_read_committed SOURCES test_read_committed.c single_broker_fixtur
 set(share_consumer share_consumer_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c)
 unit_test(test_share_fetch SOURCES test_share_fetch.c ${share_consumer} USES server simenv)
 unit_test(test_policies SOURCES test_policies.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_topic_purge SOURCES test_topic_purge.c tiered_fixture.c ${share_consumer} USES server simenv)
 unit_test(test_undelete SOURCES test_undelete.c tiered_fixture.c ${share_consumer} USES server simenv)
 unit_test(test_dead_letters SOURCES test_dead_letters.c ${share_consumer} USES server simenv)
 unit_test(test_remote_reads SOURCES test_remote_reads.c tiered_fixture.c ${share_consumer} ../unit/log/txn_batches.c USES server simenv)

@@ -138,15 +138,22 @@ static struct uuid hold_topic(const char *name)
     return id;
 }
 
-static void alter_hold(struct uuid id, bool purge)
+static void undelete(struct uuid id)
 {
     struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
-    const struct alter_deleted_topic_response *response = raw_conn_call(
-        conn, WIRE_ALTER_DELETED_TOPIC, 0,
-        &(struct alter_deleted_topic_request){.topic_id = id, .purge = purge}, &arena);
+    const struct alter_deleted_topic_response *response =
+        raw_conn_call(conn, WIRE_ALTER_DELETED_TOPIC, 0,
+                      &(struct alter_deleted_topic_request){.topic_id = id}, &arena);
     assert_int_equal(response->error_code, 0);
     raw_conn_free(conn);
     brokers_run(t, 3000);
+}
+
+/* Unlike a purge, this leaves no row that names the topic. */
+static void end_holds(void)
+{
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "0");
+    brokers_run(t, 5000);
 }
 
 static int64_t count_records(const char *topic)
@@ -188,7 +195,7 @@ static void old_metadata_erases_no_held_replica(UNUSED void **state)
     brokers_run(t, 35000);
     assert_non_null(find_dir(1, "/held-0.held"));
     boot_with_real_metadata();
-    alter_hold(id, false);
+    undelete(id);
     assert_int_equal(count_records("held"), 10);
 }
 
@@ -198,10 +205,10 @@ static void old_metadata_erases_no_undeleted_replica(UNUSED void **state)
     start(ONE_BROKER);
     struct uuid id = hold_topic("held");
     save_metadata();
-    alter_hold(id, false);
+    undelete(id);
     brokers_produce(t, "held", 5);
     boot_with_old_metadata();
-    alter_hold(id, true);
+    end_holds();
     brokers_run(t, 35000);
     boot_with_real_metadata();
     assert_int_equal(count_records("held"), 15);
@@ -211,28 +218,29 @@ static void a_second_deletion_while_down_is_held_and_erased(UNUSED void **state)
 {
     start(THREE_BROKERS);
     struct uuid id = hold_topic("held");
-    alter_hold(id, false);
+    undelete(id);
     brokers_stop(t, 3);
     brokers_run(t, 5000);
     brokers_delete_topic(t, "held");
     restart(3);
     assert_non_null(find_dir(3, "/held-0.held"));
-    alter_hold(id, true);
+    end_holds();
     brokers_run(t, 35000);
     assert_null(find_dir(3, "/held-0"));
 }
 
-static void purge_while_down(int32_t id, struct uuid topic_id)
+static void end_holds_while_down(int32_t id)
 {
     brokers_stop(t, id);
     brokers_run(t, 5000);
-    alter_hold(topic_id, true);
+    end_holds();
 }
 
-static void a_broker_that_missed_the_purge_erases_its_replica(UNUSED void **state)
+static void a_broker_that_missed_the_expiry_erases_its_replica(UNUSED void **state)
 {
     start(THREE_BROKERS);
-    purge_while_down(3, hold_topic("held"));
+    hold_topic("held");
+    end_holds_while_down(3);
     restart(3);
     assert_null(find_dir(3, "/held-0"));
 }
@@ -240,11 +248,11 @@ static void a_broker_that_missed_the_purge_erases_its_replica(UNUSED void **stat
 static void a_replica_that_0_10_held_is_erased_in_the_end(UNUSED void **state)
 {
     start(THREE_BROKERS);
-    struct uuid id = hold_topic("held");
+    hold_topic("held");
     brokers_stop(t, 2);
     rename_held(2, 0, false);
     restart(2);
-    purge_while_down(3, id);
+    end_holds_while_down(3);
     assert_null(find_dir(2, "/held-0"));
     rename_held(3, 6, false);
     restart(3);
@@ -321,7 +329,7 @@ static void a_held_replica_keeps_its_commit_point(UNUSED void **state)
     brokers_delete_topic(t, "held");
     restart(3);
     cut_segment(3, "/held-0.held");
-    alter_hold(id, false);
+    undelete(id);
     brokers_await_isr(t, 1, "held", 3);
     const struct replica *replica = brokers_replica(t, 3, "held");
     assert_true(log_dir_damage_stats(replica->dir).found > 0);
@@ -600,7 +608,7 @@ int main(void)
         cmocka_unit_test_teardown(old_metadata_erases_no_held_replica, stop),
         cmocka_unit_test_teardown(old_metadata_erases_no_undeleted_replica, stop),
         cmocka_unit_test_teardown(a_second_deletion_while_down_is_held_and_erased, stop),
-        cmocka_unit_test_teardown(a_broker_that_missed_the_purge_erases_its_replica, stop),
+        cmocka_unit_test_teardown(a_broker_that_missed_the_expiry_erases_its_replica, stop),
         cmocka_unit_test_teardown(a_replica_that_0_10_held_is_erased_in_the_end, stop),
         cmocka_unit_test_teardown(replicas_return_with_the_real_metadata, stop),
         cmocka_unit_test_teardown(a_stray_keeps_its_commit_point, stop),

@@ -101,6 +101,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct wire_in in = wire_in_of(data, size);
     for (int i = 0; i < STEPS_MAX && run_step(conn, &in, &arena); i++) {
     }
+    one_broker_run(broker, 3000); /* The broker carries out the purges. */
     raw_conn_free(conn);
     one_broker_free(broker);
     arena_free(&arena);

@@ -138,9 +138,11 @@ class RecoveryPoints(unittest.TestCase):
         self.fill('orders', None, 'later')
         for topic in 'first', 'orders':
             self.command('topic delete %s --confirm %s' % (topic, topic))
-            self.assertIn('second', self.command('topic purge %s --confirm %s' % (topic, topic)))
+        self.assertRegex(self.command('topic purge first --confirm first'), 'spared: second.*restored from orders.*not erased')
+        self.assertRegex(self.command('topic purge orders --confirm orders --timeout 4', 1), 'not confirmed.*take-over.*second')
         self.cluster.until('the erasure of the other segment', lambda: not self.stores('later'))
         self.assertEqual(self.cluster.read('second'), records)
         self.command('backup take-over second')
-        self.cluster.until('the erasure', lambda: not list(self.store.glob('one/orders-*/*/*')))
+        self.command('topic purge orders --confirm orders')
+        self.assertEqual(list(self.store.glob('one/orders-*/*/*')), [])
         self.command('backup list second --verify')

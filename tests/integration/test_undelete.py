@@ -133,7 +133,7 @@ class Undelete(unittest.TestCase):
         c.run('topic purge orders --confirm orders')
         self.assertIn('cannot be undone', c.run('change undo last', 1))
         self.assertIn('holds no deleted topic orders', c.run('topic undelete orders', 1))
-        c.until('the data is erased', lambda: not find_data())
+        self.assertEqual(find_data(), [])
 
         c.run('topic create secret 1 1 deleted.topic.retention.ms=0')
         out = c.run('topic delete secret --confirm secret')

@@ -5,6 +5,7 @@ program(sim
   SOURCES main.c fixed_version.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/restore.c faults/fault_coverage.c result.c checkers/client_history.c
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
+    checkers/erasure.c
     checkers/compaction.c workloads/undelete.c workloads/key_deleter.c checkers/link_faults.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
@@ -33,7 +34,7 @@ add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 1 --twice)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
 add_test(NAME sim_link_faults COMMAND sim --link-faults --servers 3 --seed 0 --count 2)
 add_test(NAME sim_disk_loss COMMAND sim --disk-loss --servers 4 --seed 1 --count 3)
-add_test(NAME sim_undelete COMMAND sim --undelete --seed 4 --count 2)
+add_test(NAME sim_undelete COMMAND sim --undelete --seed 4 --count 4)
 set_tests_properties(sim_undelete PROPERTIES TIMEOUT 300)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
 add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5)

@@ -268,6 +268,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu boots without a disk, %llu quorums of empty controllers",
            (unsigned long long)t->boots_without_disk, (unsigned long long)t->false_quorums);
     printf("; %llu undeletes", (unsigned long long)t->undeletes);
+    printf("; %llu confirmed purges", (unsigned long long)t->confirmed_purges);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
     print_tiering(&t->tiering);

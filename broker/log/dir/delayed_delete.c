@@ -178,6 +178,16 @@ void dir_run_deletions_now(struct log_dir *dir)
     }
 }
 
+void dir_run_deletions_of(struct log_dir *dir, const char *const *paths, size_t count)
+{
+    LIST_FOREACH_ENTRY(removal, &dir->deletions, struct removal, node) {
+        size_t at = BISECT(i, count, strcmp(paths[i], removal->path) < 0);
+        if (at < count && strcmp(paths[at], removal->path) == 0) {
+            env_timer_set(dir->env, &removal->timer, env_now_ms(dir->env));
+        }
+    }
+}
+
 void dir_drop_deletions(struct log_dir *dir)
 {
     while (!list_empty(&dir->deletions)) {

@@ -200,6 +200,7 @@ uint64_t dir_request_checkpoint(struct log_dir *dir, int mask)
 
 void dir_purge_checkpoints(struct log_dir *dir)
 {
+    dir->journal.erasure.removed_commits = dir->journal.stats.commits;
     dir->checkpoints.purge = dir_request_checkpoint(dir, CHECKPOINT_ALL);
 }
 

@@ -326,6 +326,8 @@ void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t byt
 void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */
 void dir_run_deletions_now(struct log_dir *dir);
+/* Does the same only for these directories, whose paths are sorted bytewise. */
+void dir_run_deletions_of(struct log_dir *dir, const char *const *paths, size_t count);
 
 /* Caches `file` as the segment's open file and takes over the reference. */
 void file_cache_put(struct log *log, struct segment *segment, struct env_file *file);

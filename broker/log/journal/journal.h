@@ -33,6 +33,19 @@ enum journal_state {
     JOURNAL_RETIRING
 };
 
+/* The overwriting of released entries. The counts are values of journal.stats.commits. */
+struct journal_erasure {
+    /* The bytes [next, end) of the ring, counted like `tail`, have yet to be overwritten. */
+    int64_t next;
+    int64_t end;
+    int64_t end_commits;
+    int64_t erased_commits;
+    int64_t wanted_commits;
+    int64_t removed_commits; /* when a partition last left the directory */
+    bool is_writing;
+    struct env_timer timer;
+};
+
 struct journal {
     int64_t configured_bytes; /* log.journal.bytes; 0 disables the journal */
     enum journal_state state;
@@ -60,6 +73,7 @@ struct journal {
     struct env_timer checkpoint_timer;
     struct env_post checkpoint_post;
     struct env_queue *queue; /* for creation and checkpoints; opened on first use */
+    struct journal_erasure erasure;
     struct log_journal_stats stats;
 };
 
@@ -133,6 +147,10 @@ void journal_remove_log(struct log *log);
 void journal_request_checkpoint(struct log_dir *dir);
 /* Starts a checkpoint that is due, and otherwise arms the timer for the next one. */
 void journal_schedule_checkpoint(struct log_dir *dir);
+/* Erases the entries of all partitions that have left the directory. They are durably gone once
+ * journal_is_erasing() returns false. */
+void journal_erase_removed_logs(struct log_dir *dir);
+bool journal_is_erasing(const struct log_dir *dir);
 /* Cancels the checkpoints and closes the file. */
 void journal_stop(struct log_dir *dir);
 void journal_fini(struct log_dir *dir);

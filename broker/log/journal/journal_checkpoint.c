@@ -1,10 +1,16 @@
-/* Creates the journal file, and releases its entries.
+/* Creates the journal file, and releases and erases its entries.
  *
  * Happy path: a checkpoint starts between two commits. Its job syncs the segments of every log that
  * has entries, and then records the next commit's sequence number in both headers. Commits continue
  * meanwhile. A checkpoint is due when half of the ring is used, when a log waits for one, and after
  * five seconds, because offset checkpoints and compaction cannot pass entries. A shorter
  * replica.high.watermark.checkpoint.interval.ms shortens that time.
+ *
+ * An erasure overwrites released entries with zeros, so that deleted records do not outlast their
+ * segments. It starts for a purge, or ten minutes after a commit, and takes small steps from the
+ * oldest bytes on. Commits continue behind it, and sync their segments if they catch up with it. A
+ * step covers only whole blocks that both headers have durably released, so neither a crash nor a
+ * torn write can affect replay.
  *
  * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
  * replays the entries. Without space for the file, commits sync the segments. */
@@ -16,6 +22,8 @@ enum {
     VOLUME_SHARE = 16, /* The file takes at most this fraction of its volume. */
     FREE_SPACE_FACTOR = 4,
     SINGLE_SYNCS_MAX = 256,
+    ERASE_STEP_BYTES = 256 << 10,
+    ERASE_DELAY_MS = 600000,
     CREATE_RETRY_MS = 60000,
     CHECKPOINT_MAX_MS = 5000
 };
@@ -131,6 +139,7 @@ static void create_finished(struct task *task)
         journal->ring_bytes = t->size - JOURNAL_RING_POSITION;
         journal->tail = 0;
         journal->head = 0;
+        journal->erasure.next = journal->erasure.end = 0;
     }
 }
 
@@ -290,6 +299,7 @@ static void checkpoint_finished(struct task *task)
         }
         if (t->removes_file) {
             ASSERT(list_empty(&journal->logs));
+            journal->erasure.erased_commits = journal->stats.commits;
             journal_stop(dir);
             go_without_journal(dir);
         }
@@ -341,6 +351,103 @@ static void start_checkpoint(struct log_dir *dir)
     submit(&t->task);
 }
 
+struct zero_task {
+    struct task task;
+    int64_t position;
+    int64_t size;
+};
+
+/* The kernel reports a write error once per open file, so the commits' handle is not used. */
+static void zero_run(struct task *task, struct env_fs *fs)
+{
+    struct zero_task *t = CONTAINER_OF(task, struct zero_task, task);
+    LOCAL_FILE(file);
+    AUTO_FREE char *path = path_join(task->path, JOURNAL_FILE);
+    AUTO_FREE uint8_t *zeros = mem_zalloc((size_t)t->size);
+    struct env_iov iov = {zeros, (size_t)t->size};
+    task->error = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &file, &task->text);
+    if (task->error == ERR_NONE) {
+        task->error = env_fs_write(fs, file, &iov, 1, t->position, &task->text);
+    }
+}
+
+static void zero_finished(struct task *task)
+{
+    struct journal *journal = &task->dir->journal;
+    struct journal_erasure *erasure = &journal->erasure;
+    ASSERT(journal->state == JOURNAL_OPEN || journal->state == JOURNAL_RETIRING);
+    erasure->is_writing = false;
+    if (task->error == ERR_NONE) {
+        erasure->next += CONTAINER_OF(task, struct zero_task, task)->size;
+        if (erasure->next == erasure->end) {
+            erasure->erased_commits = erasure->end_commits;
+        }
+    } else if (task->error == ERR_IO) {
+        err_wrap(&task->text, "cannot erase old entries of the write-ahead journal");
+        dir_fail(task->dir, task->error, &task->text);
+    } else {
+        env_warn(task->dir->env, "replacing the write-ahead journal to erase its old entries: %s",
+                 task->text.text);
+        journal->state = JOURNAL_RETIRING;
+    }
+    env_post(task->dir->env, &journal->checkpoint_post);
+}
+
+static void on_erase_timer(struct env_timer *timer)
+{
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, journal.erasure.timer);
+    dir->journal.erasure.wanted_commits = dir->journal.stats.commits;
+    env_post(dir->env, &dir->journal.checkpoint_post);
+}
+
+/* Continues or schedules an erasure. No commit may be running. */
+static void continue_erasure(struct log_dir *dir)
+{
+    static const struct task_ops task_ops = {zero_run, zero_finished, NULL};
+    struct journal *journal = &dir->journal;
+    struct journal_erasure *erasure = &journal->erasure;
+    if (journal->state != JOURNAL_OPEN) {
+        return;
+    }
+    if (erasure->wanted_commits < journal->stats.commits && !env_timer_armed(&erasure->timer)) {
+        erasure->timer.fire = on_erase_timer;
+        env_timer_after(dir->env, &erasure->timer, ERASE_DELAY_MS);
+    }
+    if (erasure->is_writing || !journal_is_erasing(dir)) {
+        return;
+    }
+    if (erasure->next == erasure->end) {
+        erasure->next = MAX(erasure->next, journal->head - journal->ring_bytes);
+        erasure->end = journal->head;
+        erasure->end_commits = journal->stats.commits;
+    }
+    ASSERT(erasure->next < erasure->end && journal->head - erasure->next <= journal->ring_bytes);
+    int64_t released_bytes = MIN(erasure->end, journal->tail) - erasure->next;
+    if (released_bytes == 0) {
+        journal->checkpoint_requested = true;
+        return;
+    }
+    int64_t at = erasure->next % journal->ring_bytes;
+    struct zero_task *t = task_new(sizeof *t, dir, NULL, &task_ops);
+    t->position = JOURNAL_RING_POSITION + at;
+    t->size = MIN(MIN(released_bytes, journal->ring_bytes - at), ERASE_STEP_BYTES);
+    ASSERT(t->size > 0 && t->size % ENV_BLOCK_BYTES == 0 && at % ENV_BLOCK_BYTES == 0);
+    erasure->is_writing = true;
+    submit(&t->task);
+}
+
+void journal_erase_removed_logs(struct log_dir *dir)
+{
+    struct journal_erasure *erasure = &dir->journal.erasure;
+    erasure->wanted_commits = MAX(erasure->wanted_commits, erasure->removed_commits);
+    env_post(dir->env, &dir->journal.checkpoint_post);
+}
+
+bool journal_is_erasing(const struct log_dir *dir)
+{
+    return dir->journal.erasure.erased_commits < dir->journal.erasure.wanted_commits;
+}
+
 void journal_schedule_checkpoint(struct log_dir *dir)
 {
     struct journal *journal = &dir->journal;
@@ -352,6 +459,7 @@ void journal_schedule_checkpoint(struct log_dir *dir)
         dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
+    continue_erasure(dir);
     bool retiring = journal->state == JOURNAL_RETIRING;
     if (!retiring && list_empty(&journal->logs)) {
         journal->checkpoint_requested = false;
@@ -418,6 +526,7 @@ void log_dir_configure_journal(struct log_dir *dir, int64_t bytes)
 void journal_stop(struct log_dir *dir)
 {
     env_timer_cancel(dir->env, &dir->journal.checkpoint_timer);
+    env_timer_cancel(dir->env, &dir->journal.erasure.timer);
     env_post_cancel(dir->env, &dir->journal.checkpoint_post);
     RELEASE_AND_NULL(env_file_unref, dir->journal.file);
 }

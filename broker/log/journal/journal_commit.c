@@ -37,7 +37,9 @@ static int64_t next_commit_start(const struct journal *journal)
 
 static bool ring_has_room(const struct journal *journal)
 {
-    return next_commit_start(journal) + commit_max_bytes(journal) - journal->tail <=
+    const struct journal_erasure *erasure = &journal->erasure;
+    int64_t used_from = erasure->next < erasure->end ? erasure->next : journal->tail;
+    return next_commit_start(journal) + commit_max_bytes(journal) - used_from <=
            journal->ring_bytes;
 }
 

@@ -170,6 +170,7 @@ struct remote_metadata_status remote_metadata_status(const struct remote_metadat
         }
     }
     status.partitions = metadata->topic_partitions;
+    status.is_loaded = metadata->loaded_partitions == metadata->topic_partitions;
     status.problem = remote_metadata_problem(metadata, failing);
     return status;
 }

@@ -235,6 +235,7 @@ struct remote_metadata_status {
     int64_t unrecorded_segments; /* COPY_FINISHED, but the topic has lost their records. */
     int64_t replayed_records;    /* Since the start. */
     int64_t invalid_records;     /* Those that were skipped. */
+    bool is_loaded;              /* Every remote log is loaded, or the topic does not exist. */
     /* Why the topic cannot be created or read, with the remedy, or NULL. It is valid until the
      * caller returns to the event loop. */
     const char *problem;

@@ -18,6 +18,9 @@ request alter_deleted_topic_request versions 0-1 flexible 0- key 20011
   allow_lost bool 0-  # Lost partitions stay offline until an unclean leader election.
   validate_only bool 0-
   new_name string 1-  # The name of the undeleted topic. Empty selects its former name.
+  # Makes a purge also wait until nothing is left of earlier topics of its name. The topic need not be
+  # known then, and topic_id may be zero. If only the id is known, this is its text.
+  purged_name string 0- tag 10220 0-
 response alter_deleted_topic_response versions 0-1 flexible 0- key 20011
   throttle_time_ms int32 0-
   error_code int16 0-

@@ -40,6 +40,10 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   lost_topics []lost_topic 0- tag 10140 0- ignorable  # replicas of deleted topics that the broker should hold, and does not
     topic_id uuid 0-
     partitions []int32 0-
+  purges []purge 0- tag 10220 0- ignorable  # at most one result of a search for a purged topic
+    topic_id uuid 0-
+    request_offset int64 0-  # from the purge's row
+    remains string 0-  # what is left, with the remedy; empty if everything is durably erased
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-

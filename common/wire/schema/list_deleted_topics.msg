@@ -5,6 +5,7 @@
 request list_deleted_topics_request versions 0 flexible 0- key 20010
   name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
   includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the recovery points are left.
+  includes_purges bool 0- tag 10220 0-  # Then also lists the unfinished purges, with a deleted_ms of 0.
   leaving_broker_id int32 0- default -1 tag 10230 0-  # See stranded_partition_count.
 response list_deleted_topics_response versions 0 flexible 0- key 20010
   throttle_time_ms int32 0-
@@ -25,8 +26,11 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     expires_ms int64 0-  # Unix time, or 0 if the topic is no longer held
     backup_expires_ms int64 0- tag 10000 0-  # Its recovery points are kept until this Unix time, or 0.
     borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
+    source string 0- tag 10220 0-  # With includes_purges: the topic from which it was restored, if any.
+    purge_status string 0- tag 10221 0-  # What its purge waits for, fit to show; empty without a purge.
     # The further partitions that would be lost if leaving_broker_id and all drained brokers were
     # removed, and of which that broker has a complete replica. Release 0.10.0 does not count them.
     stranded_partition_count int32 0- default -1 tag 10230 0-
   backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.
+  confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished.
   renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

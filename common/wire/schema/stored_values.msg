@@ -56,6 +56,19 @@ data stored_purge versions 0 flexible 0- key 20021
     metadata_offset int64 0-
     before_ms int64 0-
 
+# See controller/topic_purges.c.
+data stored_topic_purge versions 0 flexible 0- key 20022
+  finished_offset int64 0-  # A metadata offset, or 0 while any broker is pending.
+  request_offset int64 0-  # The metadata offset of the last request.
+  name string 0-
+  first_name string 0-  # The name in its object keys, if an undelete has renamed it.
+  partition_count int32 0-  # 0 if the cluster no longer knew the topic.
+  covers_name bool 0-  # See purged_name in alter_deleted_topic.msg.
+  source string 0-  # See list_deleted_topics.msg.
+  pending []broker 0-
+    id int32 0-
+    remains string 0-  # From its last report, or empty.
+
 # describe_restores.msg explains the fields of the last two.
 data stored_restore versions 0 flexible 0- key 20014
   state int8 0-

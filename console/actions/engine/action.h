@@ -394,6 +394,7 @@ struct action_host {
     struct uv_loop_s *loop;
     const struct settings *settings;
     bool is_read_only;
+    int64_t wait_ms; /* The value of --timeout, or 0 if it was not given. */
 };
 
 struct action {

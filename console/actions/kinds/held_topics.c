@@ -18,6 +18,8 @@ void held_topics_query(struct action_query *q, const struct action_spec *spec,
     q->is_optional = spec->broker != MODEL_NO_BROKER;
     struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
                                                .includes_backups = !q->is_optional,
+                                               .includes_purges =
+                                                   str_equal(spec->ops->name, "topic-purge"),
                                                .leaving_broker_id = spec->broker};
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0,
                       arena_dup(&q->arena, &body, sizeof body), read_listing, NULL);

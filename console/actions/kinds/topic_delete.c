@@ -1,12 +1,10 @@
-/* Deletes a topic, and undeletes or purges one whose data the cluster holds. */
-#include "common/wire/messages/alter_deleted_topic.h"
+/* Deletes a topic, and says whether the cluster holds its data. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
-#include "console/model/time_format.h"
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
@@ -28,8 +26,8 @@ static void read_held_topics(struct action_query *q, const void *response, UNUSE
 {
     struct action *a = q->action;
     q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
-    if (q->data != NULL && a->spec.ops == &action_topic_hold && a->touched &&
-        q->started_ms >= a->response_ms && !is_held(q->data, a->plan.rows)) {
+    if (q->data != NULL && a->touched && q->started_ms >= a->response_ms &&
+        !is_held(q->data, a->plan.rows)) {
         a->plan.irreversible = text_or(a->plan.irreversible, "deleted records cannot be restored");
     }
 }
@@ -38,9 +36,9 @@ static void query(struct action_query *q, const struct action_spec *spec,
                   UNUSED const struct model *m)
 {
     struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
-    q->is_optional = spec->ops == &action_topic_hold; /* The preview then promises nothing. */
-    body->includes_backups = !q->is_optional;
-    body->name = q->is_optional ? wire_str(arena_strdup(&q->arena, spec->topic)) : WIRE_STR_NULL;
+    q->is_optional = true; /* The preview then promises nothing. */
+    body->name = wire_str(arena_strdup(&q->arena, spec->topic));
+    body->leaving_broker_id = MODEL_NO_BROKER;
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
 }
 
@@ -128,137 +126,3 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 ACTION_KIND(action_topic_delete) = {DELETION, .arguments = {action_spec_set_topic},
                                     .resolve = resolve_deletion};
 const struct action_ops action_topic_hold = {DELETION, .query = query};
-
-/* Adds the obstacles to undeleting `t`, which the options can override. */
-static void review_undelete(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m,
-                            const struct list_deleted_topics_response_topic *t)
-{
-    const char *name = plan->rows->topic;
-    /* Nothing records the ACLs at the deletion, so the preview names all who may read now. */
-    struct topic_access now = {name, .acls = {m->security.entries[SECURITY_ACL]}};
-    char *readers = TEXT_BUFFER;
-    if (topic_access_format_gains(&(struct topic_access){.topic = name}, &now, ACL_READ, readers)) {
-        PLAN_DETAIL(plan, "readers", "by the current ACLs: %s", TEXT_SAFE(readers));
-    }
-    if (model_find_topic(m, name) != NULL) {
-        plan->possible = spec->recovery.replaces;
-        text_format(plan->confirm_name, "%s", name);
-        PLAN_NOTE(plan, "Another topic has taken the name. %s",
-                  plan->possible ? "It will be deleted."
-                                 : "To delete it, use `topic undelete` with --replace.");
-    }
-    if (t->lost_partition_count > 0) {
-        plan->possible &= spec->recovery.allows_loss;
-        PLAN_NOTE(
-            plan, "%s",
-            spec->recovery.allows_loss
-                ? "The lost partitions stay offline until you run `partition elect-unclean`."
-                : "To do without the lost partitions, use `topic undelete` with --allow-loss.");
-    }
-}
-
-static char *describe_deleted(const struct list_deleted_topics_response_topic *t,
-                              char out[TEXT_MAX])
-{
-    text_add(out, "id %s, deleted %s, %d partition%s, %s", UUID_TEXT(&t->topic_id),
-             time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
-             text_plural(t->partition_count),
-             t->expires_ms == 0 ? "only recovery points"
-                                : TEXT_FORMAT("%d lost", (int)t->lost_partition_count));
-    return out;
-}
-
-/* A name selects all its held topics for a purge, and the newest for an undelete. */
-static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
-                      const struct model *m, struct err_text *text)
-{
-    const struct list_deleted_topics_response *held = spec->queried;
-    bool purges = spec->ops == &action_topic_purge;
-    const char *wanted =
-        spec->undo ? uuid_format(&spec->entry->rows->topic_id, TEXT_BUFFER) : spec->topic;
-    action_resource_begin(plan, held->topics.count);
-    text_add(plan->title, "%s topic %s", purges ? "Purge deleted" : "Undelete",
-             TEXT_SAFE(spec->topic));
-    plan->possible = true;
-    FOR_EACH_ITEM(t, held->topics) {
-        const char *id = uuid_format(&t->topic_id, TEXT_BUFFER);
-        if (!wire_str_is(t->name, wanted) && strcmp(id, wanted) != 0) {
-            continue;
-        }
-        if (!purges && t->expires_ms == 0) {
-            return ERR_FAIL(text, plan->row_count > 0,
-                            "topic %s is no longer held; use `barnabas backup restore`",
-                            spec->topic);
-        }
-        if (!purges && plan->row_count > 0) {
-            PLAN_NOTE(plan, "An older topic of this name is held too; its id %s selects it.", id);
-            break;
-        }
-        action_resource_row(plan, wire_str_dup(&plan->arena, t->name),
-                            describe_deleted(t, TEXT_BUFFER), purges ? NULL : "undeleted")
-            ->topic_id = t->topic_id;
-        if (!purges) {
-            review_undelete(plan, spec, m, t);
-        } else if (t->borrowers.size > 0) {
-            PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
-                      TEXT_SAFE(wire_str_dup(&plan->arena, t->borrowers)));
-        }
-    }
-    if (purges) {
-        PLAN_NOTE(
-            plan,
-            "The records will be erased permanently, also in remote storage and in all recovery "
-            "points. Copies in other topics, such as the source of a restore, remain.");
-        text_format(plan->confirm_name, "%s", spec->topic);
-    }
-    err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list-deleted`",
-            spec->topic);
-    return plan->row_count > 0;
-}
-
-static void format_held(const struct action_row *row, char out[TEXT_MAX])
-{
-    text_add(out, "%s", row->from_text);
-}
-
-/* Sends the rows one at a time, because a response does not name its topic. */
-static void send_next_held(struct admin_request *r, const void *previous)
-{
-    const struct alter_deleted_topic_response *response = previous;
-    struct alter_deleted_topic_request *body = r->data;
-    if (response != NULL) {
-        admin_request_add_row_result(r, r->result_count, response->error_code,
-                                     response->error_message);
-    }
-    if (r->result_count < r->plan->row_count) {
-        body->topic_id = r->plan->rows[r->result_count].topic_id;
-        admin_request_send(r, cluster_any(), WIRE_ALTER_DELETED_TOPIC, 0, body);
-    }
-}
-
-static void send_held(struct admin_request *r, const struct action *a)
-{
-    struct alter_deleted_topic_request body = {.purge = a->spec.ops == &action_topic_purge,
-                                               .replace = a->spec.recovery.replaces,
-                                               .allow_lost = a->spec.recovery.allows_loss,
-                                               .validate_only = r->validate_only};
-    r->data = arena_dup(&r->arena, &body, sizeof body);
-    send_next_held(r, NULL);
-}
-
-static bool verify_purge(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
-{
-    bool remains = ARRAY_ANY(row, a->plan.rows, a->plan.row_count, is_held(a->spec.queried, row));
-    text_add(now, "%s", remains ? "still held" : "no longer held; the brokers erase its data");
-    return !remains;
-}
-
-#define HELD                                                                                       \
-    .arguments = {action_spec_set_topic}, .query = query, .plan = plan_held, .row = format_held,   \
-    .send = send_held, .read_response = send_next_held, .can_validate = true,                      \
-    .state_label = "topic", .failed = "Request failed", .api = "AlterDeletedTopic",                \
-    .checks_topic_ids = true
-
-ACTION_KIND(action_topic_purge) = {HELD, .name = "topic-purge", .verify = verify_purge,
-                                   .irreversible = "erased records cannot be restored"};

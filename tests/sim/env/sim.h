@@ -198,6 +198,11 @@ void sim_disk_make_unreadable(struct sim_node *node, const char *path, int64_t a
 void sim_disk_remove(struct sim_node *node, const char *path);
 /* Durably renames an existing file or directory to a free name. */
 void sim_disk_rename(struct sim_node *node, const char *from, const char *to);
+/* Like sim_disk_walk(), for the state after a power failure that loses every unsynced change. */
+void sim_disk_walk_durable(const struct sim_node *node, const char *path,
+                           void (*each)(void *ctx, const char *path, const uint8_t *data,
+                                        size_t size),
+                           void *ctx);
 /* Calls `each` with the full path of every file under `path`, depth first and sorted by name. */
 void sim_disk_walk(const struct sim_node *node, const char *path,
                    void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),

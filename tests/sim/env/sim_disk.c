@@ -572,23 +572,25 @@ void sim_disk_rename(struct sim_node *node, const char *from, const char *to)
     sim_disk_sync_dir(&node->disk, to_dir);
 }
 
-static void walk_inode(const struct sim_inode *inode, const char *path,
+static void walk_inode(const struct sim_inode *inode, bool is_durable, const char *path,
                        void (*each)(void *ctx, const char *path, const uint8_t *data, size_t size),
                        void *ctx)
 {
+    const struct sim_blob *blob = is_durable ? &inode->durable : &inode->seen;
+    const struct sim_dir *dir = is_durable ? &inode->durable_entries : &inode->now;
     if (!inode->is_dir) {
-        each(ctx, path, inode->seen.data, (size_t)inode->seen.size);
+        each(ctx, path, blob->data, (size_t)blob->size);
         return;
     }
     struct bytes below = {0};
     bytes_append(&below, path, strlen(path));
     bytes_append(&below, "/", 1);
     size_t prefix_size = below.size;
-    for (size_t i = 0; i < inode->now.count; i++) {
-        const struct sim_entry *entry = &inode->now.entries[i];
+    for (size_t i = 0; i < dir->count; i++) {
+        const struct sim_entry *entry = &dir->entries[i];
         below.size = prefix_size;
         bytes_append(&below, entry->name, strlen(entry->name) + 1);
-        walk_inode(entry->inode, (const char *)below.data, each, ctx);
+        walk_inode(entry->inode, is_durable, (const char *)below.data, each, ctx);
     }
     bytes_free(&below);
 }
@@ -599,6 +601,17 @@ void sim_disk_walk(const struct sim_node *node, const char *path,
 {
     const struct sim_inode *inode = sim_disk_find(&node->disk, path);
     if (inode != NULL) {
-        walk_inode(inode, path, each, ctx);
+        walk_inode(inode, false, path, each, ctx);
+    }
+}
+
+void sim_disk_walk_durable(const struct sim_node *node, const char *path,
+                           void (*each)(void *ctx, const char *path, const uint8_t *data,
+                                        size_t size),
+                           void *ctx)
+{
+    const struct sim_inode *inode = sim_disk_find(&node->disk, path);
+    if (inode != NULL) {
+        walk_inode(inode, true, path, each, ctx);
     }
 }

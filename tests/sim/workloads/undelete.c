@@ -30,6 +30,7 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/elections.h"
+#include "tests/sim/checkers/erasure.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/tiering.h"
@@ -56,6 +57,7 @@ struct acked_record {
 struct generation {
     struct uuid id;
     char config[24];
+    struct erasure_check erasure;
     struct acked_record records[RECORDS_MAX];
     int count;
     int64_t ends[PARTITIONS];
@@ -293,7 +295,8 @@ static void produce(struct undelete_workload *w, struct generation *g)
     struct produce_request *body = call->body;
     struct batch_builder builder;
     struct bytes bytes = {0};
-    int size = snprintf(w->record.value, sizeof w->record.value, "<undo %" PRId64 ">", ++w->serial);
+    int size = snprintf(w->record.value, sizeof w->record.value, "%s%" PRId64 ">",
+                        g->erasure.marker, ++w->serial);
     batch_builder_init(&builder);
     w->record.leader_epoch = oldest_leader_epoch(w, &g->id, w->record.partition);
     w->record.txn = 0;
@@ -523,6 +526,7 @@ static struct generation *check_live(struct undelete_workload *w, const char *li
         ASSERT(w->count < GENERATIONS_MAX);
         w->count++;
         g->id = topic->id;
+        snprintf(g->erasure.marker, sizeof g->erasure.marker, "<undo %d:", (uint8_t)w->count);
         snprintf(g->config, sizeof g->config, "%s", config);
     }
     if (config == NULL || strcmp(config, g->config) != 0) {
@@ -597,7 +601,17 @@ static const char *wind_up(struct undelete_workload *w, struct generation *live)
             return "a topic cannot be undeleted";
         }
     }
+    if (live != NULL && run->final_crash_done) { /* It will not be read again. */
+        delete_topic(w, live);
+        return "the last topic cannot be deleted";
+    }
     stored_table_each(image_of(w), STORED_HELD_TOPICS, "", purge_row, w);
+    FOR_EACH(g, w->generations, w->count) {
+        const char *pending = erasure_check_pending(run, &g->id);
+        if (pending != NULL) {
+            return pending;
+        }
+    }
     bool has_files = false;
     for (int i = 0; i < run->broker_count && !w->in_flight && w->pending != NULL; i++) {
         if (!server_is_absent(&run->servers[i])) {
@@ -627,6 +641,7 @@ static void step(struct actor *actor)
     int64_t what = random_below(run, 100);
     FOR_EACH_MUTABLE(g, w->generations, w->count) {
         check_held(w, g);
+        erasure_check_step(run, &g->id, &g->erasure);
     }
     if (w->in_flight) {
         return;
@@ -644,7 +659,7 @@ static void step(struct actor *actor)
                random_chance(run, 20)) {
         step_transaction(w);
     } else if (held_topic_exists(image_of(w), &other->id) && what < (live == NULL ? 20 : 4)) {
-        alter(w, &other->id, random_chance(run, 8));
+        alter(w, &other->id, random_chance(run, 20));
     } else if (live == NULL) {
         if ((what >= 95 || w->count == 0) && w->count < GENERATIONS_MAX / 8) {
             create_topic(w);

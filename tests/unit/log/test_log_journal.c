@@ -139,6 +139,39 @@ static void test_ring_wraps(void **state)
     }
 }
 
+static void test_released_entries_are_erased_in_time(void **state UNUSED)
+{
+    static const uint8_t zeros[JOURNAL_BYTES - JOURNAL_RING_POSITION];
+    struct log_fixture *fx = open_log(1);
+    for (int count = 3; count < 300; count *= 6) {
+        LOCAL_BYTES(content);
+        int64_t before = journal_commits(fx);
+        commit(fx, count, 5000);
+        assert_true(journal_commits(fx) > before);
+        assert_true(fixture_run(fx, 610000));
+        assert_true(sim_disk_get(fx->node, JOURNAL, &content));
+        assert_memory_equal(content.data + JOURNAL_RING_POSITION, zeros, sizeof zeros);
+    }
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
+/* The erasure is slow with some seeds, so that the commits catch up with it. */
+static void test_erasure_spares_unreleased_entries(void **state UNUSED)
+{
+    for (uint64_t seed = 1; seed <= 4 * SEEDS; seed++) {
+        struct log_fixture *fx = open_log(seed);
+        commit(fx, 1 + (int)rng_below(&fx->rng, 100), 3000);
+        sim_disk_hang(fx->node, 1U << SIM_OPEN, JOURNAL, seed % 2 == 0 ? 50000 : 1);
+        fx->dir->journal.erasure.removed_commits = journal_commits(fx);
+        journal_erase_removed_logs(fx->dir);
+        commit(fx, (int)rng_below(&fx->rng, 8), 3000);
+        assert_true(fixture_run(fx, (int64_t)rng_below(&fx->rng, seed % 2 == 0 ? 70 : 5)));
+        check_after_power_loss(fx);
+        fixture_free(fx);
+    }
+}
+
 /* No checkpoint ends, so the ring fills up and commits sync the segment instead. */
 static void test_full_ring_is_not_overwritten(void **state)
 {
@@ -784,6 +817,8 @@ int main(void)
         cmocka_unit_test(test_small_commit_is_one_synced_write),
         cmocka_unit_test(test_bulk_data_is_written_once),
         cmocka_unit_test(test_ring_wraps),
+        cmocka_unit_test(test_released_entries_are_erased_in_time),
+        cmocka_unit_test(test_erasure_spares_unreleased_entries),
         cmocka_unit_test(test_full_ring_is_not_overwritten),
         cmocka_unit_test(test_offset_checkpoints_do_not_rely_on_journal),
         cmocka_unit_test(test_clean_close_leaves_no_trace),

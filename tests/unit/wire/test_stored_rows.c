@@ -114,6 +114,11 @@ static const struct sample {
      "{'expiresMs':9,'deletedMs':5,'name':'o','partitionCount':3}"},
     {STORED_BACKUP_PURGES, "-1061", ID, "@v0:000000000000032c000000000000000500",
      "@v0:000000000000032c000000000000000500", "{'metadataOffset':812,'beforeMs':5}"},
+    {STORED_TOPIC_PURGES, "-1070", ID,
+     "@v0:0000000000000000000000000000032c026f010000000301010200000004010000",
+     "@v0:0000000000000000000000000000032c026f010000000301010200000004010000",
+     "{'finishedOffset':0,'requestOffset':812,'name':'o','firstName':'','partitionCount':3,'"
+     "coversName':true,'source':'','pending':[{'id':4,'remains':''}]}"},
 };
 
 struct raw_row {

@@ -1,0 +1,262 @@
+/* Happy path: one batch ends the topic's hold, gives up its recovery points, and stores a row that
+ * lists every broker. Each broker leaves the list when it reports that it finds nothing of the
+ * topic (server/purge_report.c). The purge is finished when the list is empty.
+ *
+ * Failure modes: a broker that is down or runs other software stays listed. So does an unregistered
+ * one, until the operator repeats the request. A finished row stays until a new one needs its
+ * place, so that a removed broker or disk that returns still erases its copy. */
+#include "broker/controller/topic_purges.h"
+
+#include "broker/controller/backup_rows.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/metadata/release_level.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/broker_heartbeat.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "common/wire/messages/stored_values.h"
+
+/* These keep a row below 32 KiB. */
+enum { PENDING_BROKERS_MAX = 2000, EXPLAINED_BROKERS_MAX = 4, REMAINS_BYTES_MAX = 500 };
+
+static bool read_topic_row(const struct image *image, enum stored_table table,
+                           const struct uuid *id, struct arena *arena, void *value)
+{
+    return stored_row_read(stored_table_find(image, table, UUID_TEXT(id)), arena, value);
+}
+
+static struct wire_str describe_source(const struct image *image, const struct uuid *id,
+                                       struct arena *arena)
+{
+    struct stored_restore row;
+    if (!read_topic_row(image, STORED_RESTORES, id, arena, &row)) {
+        return wire_str("");
+    }
+    return wire_str(
+        arena_printf(arena, "%.249s (id %s) of cluster %.80s", wire_str_dup(arena, row.source_name),
+                     UUID_TEXT(&row.source_topic_id), wire_str_dup(arena, row.cluster_id)));
+}
+
+static int find_pending(const struct stored_topic_purge *purge, int32_t broker_id)
+{
+    return FIND_INDEX(i, purge->pending.count, purge->pending.items[i].id == broker_id);
+}
+
+static void add_pending(struct stored_topic_purge *purge, int32_t broker_id)
+{
+    if (purge->pending.count <= PENDING_BROKERS_MAX && find_pending(purge, broker_id) < 0) {
+        purge->pending.items[purge->pending.count++].id = broker_id;
+    }
+}
+
+/* Ends the hold and the recovery points, and completes `purge` from them. */
+static void release_topic(const struct image *image, const struct uuid *id,
+                          struct stored_topic_purge *purge, struct arena *arena,
+                          struct record_list *records)
+{
+    struct stored_deleted_backup backup;
+    struct held_topic held;
+    struct held_topic_state state;
+    if (read_topic_row(image, STORED_DELETED_BACKUPS, id, arena, &backup)) {
+        purge->name = backup.name;
+        purge->partition_count = backup.partition_count;
+    }
+    if (stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id))) {
+        stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(id));
+    }
+    if (!held_topic_get(image, id, arena, &held)) {
+        return;
+    }
+    purge->name = held.name;
+    purge->partition_count = held.partition_count;
+    held_topic_remove(records, &held);
+    if (held_topic_get_state(image, &held, arena, &state)) {
+        FOR_EACH_ITEM(partition, state.partitions) {
+            FOR_EACH_ITEM(broker_id, partition->replicas) {
+                add_pending(purge, *broker_id); /* It may have been unregistered since. */
+            }
+        }
+    }
+}
+
+static bool remove_oldest_finished(const struct image *image, struct record_list *records)
+{
+    const struct stored_row *oldest = NULL;
+    FOR_EACH_ROW(row, image, STORED_TOPIC_PURGES, "") {
+        if (row->number > 0 && (oldest == NULL || row->number < oldest->number)) {
+            oldest = row;
+        }
+    }
+    if (oldest != NULL) {
+        stored_table_delete(records, STORED_TOPIC_PURGES, oldest->key);
+    }
+    return oldest != NULL;
+}
+
+static void put_purge(struct controller *controller, const struct api_call *call,
+                      const struct uuid *id, struct stored_topic_purge *purge,
+                      struct record_list *records)
+{
+    purge->finished_offset = purge->pending.count == 0 ? image_offset(controller->image) + 1 : 0;
+    stored_table_put(records, controller->image, STORED_TOPIC_PURGES, UUID_TEXT(id), purge);
+    if (purge->pending.count == 0) {
+        controller_audit(controller, call, "finished the purge of topic %.*s with id %s",
+                         (int)purge->name.size, purge->name.data, UUID_TEXT(id));
+    }
+}
+
+static enum kafka_error plan_purge(const struct image *image, const struct api_call *call,
+                                   const struct uuid *id, struct stored_topic_purge *purge,
+                                   struct record_list *records, struct err_text *text)
+{
+    const struct alter_deleted_topic_request *request = call->request;
+    struct stored_topic_purge old = {
+        .name = request->purged_name,
+        .first_name = wire_str(held_topic_first_name(image, id, "", call->arena)),
+        .source = describe_source(image, id, call->arena)};
+    bool exists = read_topic_row(image, STORED_TOPIC_PURGES, id, call->arena, &old);
+    *purge = old;
+    purge->request_offset = image_offset(image) + 1;
+    purge->covers_name = request->purged_name.size > 0;
+    bool continues = old.pending.count > 0 && old.covers_name >= purge->covers_name &&
+                     held_topic_was_purged(image, id);
+    ITEMS_NEW(call->arena, purge->pending, PENDING_BROKERS_MAX + 1);
+    purge->pending.count = 0;
+    FOR_EACH_BROKER(broker, image) {
+        if (!continues || find_pending(&old, broker->id) >= 0) {
+            add_pending(purge, broker->id);
+        }
+    }
+    release_topic(image, id, purge, call->arena, records);
+    struct uuid metadata_log_id = uuid_from_number(1);
+    if (image_topic_by_id(image, id) != NULL || uuid_equal(id, &metadata_log_id) ||
+        wire_str_is(purge->name, "__cluster_metadata") || !topic_name_valid(purge->name, text)) {
+        return ERR_FAIL(text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                        "the request names no deleted topic; delete a topic before purging it");
+    }
+    if (purge->pending.count > PENDING_BROKERS_MAX) {
+        return ERR_FAIL(text, KAFKA_INVALID_REQUEST,
+                        "a purge can wait for at most %d brokers; unregister the unused ones",
+                        PENDING_BROKERS_MAX);
+    }
+    if (!exists && stored_table_room(image, STORED_TOPIC_PURGES) == 0 &&
+        !remove_oldest_finished(image, records)) {
+        return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                        "too many purges are unfinished; `barnabas topic list-deleted` shows what "
+                        "they wait for");
+    }
+    return KAFKA_NONE;
+}
+
+void topic_purges_begin(struct controller *controller, struct api_call *call,
+                        struct record_list *records)
+{
+    const struct alter_deleted_topic_request *request = call->request;
+    struct alter_deleted_topic_response *response = call->response;
+    struct uuid id =
+        uuid_is_zero(&request->topic_id) ? env_random_uuid(controller->env) : request->topic_id;
+    struct stored_topic_purge purge;
+    struct err_text text;
+    response->error_code = plan_purge(controller->image, call, &id, &purge, records, &text);
+    if (response->error_code != KAFKA_NONE) {
+        response->error_message = wire_str(arena_strdup(call->arena, text.text));
+    }
+    if (response->error_code != KAFKA_NONE || request->validate_only) {
+        record_list_truncate(records, 0);
+        return;
+    }
+    controller_audit(controller, call, "purged deleted topic %.*s with id %s", (int)purge.name.size,
+                     purge.name.data, UUID_TEXT(&id));
+    put_purge(controller, call, &id, &purge, records);
+}
+
+void topic_purges_on_heartbeat(struct controller *controller, const struct api_call *call,
+                               struct record_list *records)
+{
+    const struct broker_heartbeat_request *request = call->request;
+    const struct broker_heartbeat_request_purge *report = request->purges.items;
+    struct stored_topic_purge purge;
+    if (request->purges.count <= 0 || !read_topic_row(controller->image, STORED_TOPIC_PURGES,
+                                                      &report->topic_id, call->arena, &purge)) {
+        return;
+    }
+    int at = find_pending(&purge, request->broker_id);
+    if (at < 0 || report->request_offset != purge.request_offset) {
+        return;
+    }
+    struct wire_str remains = {report->remains.data, MIN(report->remains.size, REMAINS_BYTES_MAX)};
+    if (remains.size == 0) {
+        ARRAY_REMOVE(purge.pending.items, purge.pending.count, at, 1);
+    } else if (at < EXPLAINED_BROKERS_MAX &&
+               !wire_str_equal(purge.pending.items[at].remains, remains)) {
+        purge.pending.items[at].remains = remains;
+    } else {
+        return;
+    }
+    put_purge(controller, call, &report->topic_id, &purge, records);
+}
+
+/* Returns why the broker cannot report, or NULL. */
+static const char *explain_silence(const struct image_broker *broker)
+{
+    if (broker == NULL) {
+        return "was unregistered, and may keep the records; erase its disks, and repeat the purge "
+               "to finish without it";
+    }
+    if (release_level_of(broker->features, broker->feature_count) < BARNABAS_LEVEL_VERSIONED_ROWS) {
+        return "runs Apache Kafka or Barnabas 0.10.0, and cannot confirm a purge; upgrade it";
+    }
+    return broker->fenced ? "is down, and finishes the purge when it returns" : NULL;
+}
+
+/* The brokers that cannot report come first, because a client may shorten the text. */
+static const char *describe_pending(const struct image *image,
+                                    const struct stored_topic_purge *purge, struct arena *arena)
+{
+    const char *text = arena_printf(arena, "%d broker(s) left", (int)purge->pending.count);
+    int count = 0;
+    FOR_EACH_ITEM(one, purge->pending) {
+        const char *cause = explain_silence(image_broker(image, one->id));
+        if (cause != NULL && count++ < EXPLAINED_BROKERS_MAX) {
+            text = arena_printf(arena, "%s; broker %d %s", text, (int)one->id, cause);
+        }
+    }
+    FOR_EACH_ITEM(one, purge->pending) {
+        if (explain_silence(image_broker(image, one->id)) == NULL &&
+            count++ < EXPLAINED_BROKERS_MAX) {
+            text =
+                arena_printf(arena, "%s; broker %d: %s", text, (int)one->id,
+                             one->remains.size > 0 ? wire_str_dup(arena, one->remains) : "erasing");
+        }
+    }
+    return text;
+}
+
+void topic_purges_list(struct controller *controller, struct api_call *call)
+{
+    const struct image *image = controller->image;
+    const struct list_deleted_topics_request *request = call->request;
+    struct list_deleted_topics_response *response = call->response;
+    response->confirms_purges = true;
+    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
+        topic->source = describe_source(image, &topic->topic_id, call->arena);
+    }
+    backups_index_sources(&controller->restore_sources, image);
+    FOR_EACH_ROW(row, image, STORED_TOPIC_PURGES, "") {
+        struct stored_topic_purge purge;
+        if (row->number != 0 || !stored_row_read(row, call->arena, &purge) ||
+            (request->name.size >= 0 && !wire_str_equal(request->name, purge.name))) {
+            continue;
+        }
+        response->topics.items[response->topics.count++] =
+            (struct list_deleted_topics_response_topic){
+                .name = purge.name,
+                .topic_id = row->parts.topic_id,
+                .partition_count = purge.partition_count,
+                .borrowers = wire_str(backup_rows_name_borrowers(
+                    &controller->restore_sources, image, &row->parts.topic_id,
+                    purge.partition_count, call->arena)),
+                .source = purge.source,
+                .purge_status = wire_str(describe_pending(image, &purge, call->arena))};
+    }
+}

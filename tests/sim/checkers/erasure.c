@@ -1,0 +1,87 @@
+#include "tests/sim/checkers/erasure.h"
+
+#include <string.h>
+
+#include "broker/metadata/held_topics.h"
+#include "common/wire/messages/stored_values.h"
+#include "tests/sim/env/sim_object_store.h"
+
+struct search {
+    struct simulation *run;
+    const char *marker;
+    const char *place;
+};
+
+static void search_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    const struct search *search = ctx;
+    if (size > 0 && memmem(data, size, search->marker, strlen(search->marker)) != NULL) {
+        report_violation(&search->run->status,
+                         "erasure: the purge is confirmed, but %s has a record %s in %s",
+                         search->place, search->marker, path);
+    }
+}
+
+static void search_object(void *ctx, const char *key, struct bytes *content)
+{
+    if (content != NULL) {
+        search_file(ctx, key, content->data, content->size);
+    }
+}
+
+static bool read_purge(const struct image *image, const struct uuid *id, struct arena *arena,
+                       struct stored_topic_purge *purge)
+{
+    return stored_row_read(stored_table_find(image, STORED_TOPIC_PURGES, UUID_TEXT(id)), arena,
+                           purge);
+}
+
+void erasure_check_step(struct simulation *run, const struct uuid *id, struct erasure_check *check)
+{
+    LOCAL_ARENA(arena);
+    const struct image *image = checker_committed_image(run->checker);
+    struct stored_topic_purge purge;
+    struct search search = {run, check->marker, "the object store"};
+    bool is_purged = read_purge(image, id, &arena, &purge);
+    if (is_purged && purge.finished_offset > 0 && !check->is_finished) {
+        check->is_finished = true;
+        run->stats->confirmed_purges++;
+        sim_store_walk(run->sim, search_object, &search);
+    }
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct server *server = &run->servers[i];
+        uint64_t bit = UINT64_C(1) << i;
+        bool is_registered = image_broker(image, server->id) != NULL;
+        bool is_awaited =
+            is_registered && (!is_purged || ARRAY_ANY(one, purge.pending.items, purge.pending.count,
+                                                      one->id == server->id));
+        if (is_registered && !is_awaited && (check->awaited_brokers & bit) != 0) {
+            /* A lost directory's disk has been taken out of the broker. */
+            const char *root = server->disk.has_lost_dir ? SERVER_METADATA_DIR : "/data";
+            search.place = arena_printf(&arena, "broker %d", (int)server->id);
+            sim_disk_walk(server->node, root, search_file, &search);
+            search.place = arena_printf(&arena, "after a power failure %s", search.place);
+            sim_disk_walk_durable(server->node, root, search_file, &search);
+        }
+        check->awaited_brokers = (check->awaited_brokers & ~bit) | (is_awaited ? bit : 0);
+    }
+}
+
+const char *erasure_check_pending(struct simulation *run, const struct uuid *id)
+{
+    static char text[600];
+    LOCAL_ARENA(arena);
+    struct stored_topic_purge purge = {0};
+    (void)read_purge(checker_committed_image(run->checker), id, &arena, &purge);
+    FOR_EACH_ITEM(one, purge.pending) {
+        const char *remains = wire_str_dup(&arena, one->remains);
+        const struct server *server = &run->servers[one->id - 1];
+        if (!server_is_absent(server) && strstr(remains, "may have the records") == NULL &&
+            !(server->disk.has_lost_dir && strstr(remains, "is offline") != NULL)) {
+            snprintf(text, sizeof text, "broker %d has not finished a purge: %s", (int)one->id,
+                     remains);
+            return text;
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,17 @@
+/* Checks that a confirmed purge has left no record in any file or object. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+/* The state for one topic. Set `marker` to a text that only its records contain. */
+struct erasure_check {
+    char marker[16];
+    uint64_t awaited_brokers; /* a bit for each index of a server */
+    bool is_finished;
+};
+
+/* Searches the disk of each broker that has confirmed since the last call, as it is and as a power
+ * failure could leave it. Searches the object store once all have confirmed. */
+void erasure_check_step(struct simulation *run, const struct uuid *id, struct erasure_check *check);
+/* Returns why the purge is unfinished although no operator is needed, or NULL. */
+const char *erasure_check_pending(struct simulation *run, const struct uuid *id);
