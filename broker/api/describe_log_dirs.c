@@ -4,13 +4,13 @@
 #include "broker/api/handlers.h"
 #include "broker/config/broker_config.h"
 #include "broker/config/cordoned_dirs.h"
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/statistics.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_log_dirs.h"
-#include "broker/log/dir/dir_account.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 

@@ -17,13 +17,13 @@
 #include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/read/range_check.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/read.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
-#include "broker/log/dir/dir_account.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per

@@ -9,9 +9,9 @@
 #pragma once
 
 #include "broker/metadata/image.h"
+#include "common/base/disk_account.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/request_response.h"
-#include "common/base/disk_account.h"
 
 enum { DISK_USAGE_LIST_MAX = 1000 }; /* The entries of each list in one heartbeat. */
 

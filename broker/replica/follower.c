@@ -18,6 +18,7 @@
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/compaction.h"
 #include "broker/replica/disk_full_handoff.h"
@@ -31,7 +32,6 @@
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
-#include "broker/metadata/restores.h"
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */

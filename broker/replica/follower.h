@@ -2,10 +2,10 @@
  * replica module. */
 #pragma once
 
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/log.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/rpc/rpc.h"
-#include "broker/log/dir/dir_account.h"
 
 struct fetch_response_partition;
 

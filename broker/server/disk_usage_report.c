@@ -1,13 +1,13 @@
 /* Reports free space and replica sizes in heartbeats (controller/disk_usage.h). The cursor of a
  * collection is a slot of the replicas' change table, which a replica keeps for its lifetime. */
 #include "broker/controller/disk_usage.h"
+#include "broker/log/dir/dir_account.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/held_replicas.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/wire/messages/broker_heartbeat.h"
-#include "broker/log/dir/dir_account.h"
 
 enum { SLICE_DELAY_MS = 10 };
 

@@ -1,9 +1,9 @@
 #include "console/model/broker_status.h"
 
 #include "console/model/broker_pauses.h"
+#include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
-#include "console/model/dir_contents.h"
 
 enum {
     /* A measurement is slow from these limits on. From half of them, it prolongs a warning. */

@@ -2,13 +2,13 @@
  * counts. */
 
 #include "console/model/broker_status.h"
+#include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
 #include "console/model/group_outage.h"
 #include "console/model/group_type.h"
 #include "console/model/model.h"
 #include "console/model/outage.h"
 #include "console/model/totals.h"
-#include "console/model/dir_contents.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {

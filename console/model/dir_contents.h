@@ -1,8 +1,8 @@
 /* Finds replicas in the log directories of a broker. */
 #pragma once
 
-#include "console/model/model.h"
 #include "common/base/disk_account.h"
+#include "console/model/model.h"
 
 struct replica_location {
     const struct model_dir *dir; /* NULL if no online directory has the replica. */

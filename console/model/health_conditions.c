@@ -1,5 +1,6 @@
 #include "console/model/health_conditions.h"
 
+#include "common/base/disk_account.h"
 #include "console/model/backup.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
@@ -11,7 +12,6 @@
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/transactions.h"
-#include "common/base/disk_account.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
 

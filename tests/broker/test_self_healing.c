@@ -2,6 +2,8 @@
  * partition has 50 kB, which take five seconds to move. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/healing/healing.h"
+#include "broker/log/dir/dir_account.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
@@ -17,7 +19,6 @@
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/node_fixture.h"
-#include "broker/log/dir/dir_account.h"
 
 enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };
 
@@ -1111,6 +1112,9 @@ static void test_reports_space_that_a_stalled_reassignment_reserves(void **state
 {
     (void)state;
     start("aaa", "1 2", "log.dirs=/data/a,/data/b");
+    for (int32_t id = 1; id <= 3; id++) {
+        node(id)->broker->dirs[1]->set_aside.volume_id = 1; /* Only separate disks defer a move. */
+    }
     run(120000);
 
     fill_disk(1, 79);

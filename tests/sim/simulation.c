@@ -4,20 +4,20 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/clocks.h"
-#include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/faults/missing_disks.h"
+#include "tests/sim/faults/restore.h"
+#include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/sim/workloads/share_group.h"
-#include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/transactions.h"
-#include "tests/sim/checkers/disk_account.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */

@@ -2,6 +2,7 @@
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/config/broker_config.h"
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
@@ -11,7 +12,6 @@
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
-#include "broker/log/dir/dir_account.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
 

@@ -3,9 +3,9 @@
 #include "broker/log/dir/log_dir.h"
 
 #include "broker/log/dir/missing_logs.h"
+#include "broker/log/dir/volume.h"
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
-#include "broker/log/dir/volume.h"
 
 const char *const dir_checkpoint_names[CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",

@@ -11,11 +11,11 @@
  * in which a rename has an unknown outcome goes offline. */
 #include "broker/log/move/log_move.h"
 
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/move_remnants.h"
+#include "broker/log/dir/volume.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/move/move_files.h"
-#include "broker/log/dir/dir_account.h"
-#include "broker/log/dir/volume.h"
 
 enum { PAUSED_POLL_MS = 1, CREATION_POLL_MS = 100 };
 

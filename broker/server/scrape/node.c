@@ -1,6 +1,7 @@
 /* The metrics whose number does not grow with topics or groups. */
 #include "broker/api/fetch_session.h"
 #include "broker/env/trusted_clock.h"
+#include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/set_aside/set_aside.h"
@@ -12,7 +13,6 @@
 #include "broker/server/status.h"
 #include "broker/share/share.h"
 #include "common/base/version.h"
-#include "broker/log/dir/dir_account.h"
 
 /* Returns the value of Kafka's BrokerState. */
 static int broker_state(const struct broker *broker)

@@ -1,12 +1,12 @@
 /* Private declarations of the restore. */
 #pragma once
 
+#include "broker/log/dir/dir_account.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/restore/restore.h"
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/backup_description.h"
-#include "broker/log/dir/dir_account.h"
 
 /* What one partition will contain. */
 struct restore_plan {

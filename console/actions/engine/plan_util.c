@@ -4,7 +4,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
-#include "console/model/dir_contents.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {

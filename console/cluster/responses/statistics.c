@@ -5,8 +5,8 @@
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
-#include "console/model/group_type.h"
 #include "console/model/dir_contents.h"
+#include "console/model/group_type.h"
 
 struct page {
     struct model *draft;

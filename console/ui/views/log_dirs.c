@@ -2,10 +2,10 @@
  * directories. */
 
 #include "console/model/damage.h"
+#include "console/model/dir_contents.h"
 #include "console/model/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
-#include "console/model/dir_contents.h"
 
 enum { BAR_CELLS = 10 };
 

@@ -58,6 +58,32 @@ static bool has_suffix(const char *path, const char *suffix)
            strcmp(path + strlen(path) - strlen(suffix), suffix) == 0;
 }
 
+static void add_segment(void *bytes, const char *path, UNUSED const uint8_t *data, size_t size)
+{
+    *(int64_t *)bytes += has_suffix(path, ".log") ? (int64_t)size : 0;
+}
+
+void disk_account_check_held(const struct server *server)
+{
+    for (int i = 0; is_running_broker(server) && i < server->broker->dir_count; i++) {
+        struct log_dir *dir = server->broker->dirs[i];
+        int64_t held_bytes = 0;
+        FOR_EACH_SET_ASIDE(item, dir) {
+            if (item->kind == SET_ASIDE_HELD && item->content.file_count > 0 &&
+                sim_disk_exists(server->node, item->path)) {
+                sim_disk_walk(server->node, item->path, add_segment, &held_bytes);
+            }
+        }
+        struct disk_account account = dir_account_of(dir);
+        if (account.set_aside_bytes + account.reclaimable_bytes < held_bytes) {
+            report_violation(&server->simulation->status,
+                             "the account of server %d lacks some of the %" PRId64
+                             " held bytes in %s",
+                             server->id, held_bytes, log_dir_path(dir));
+        }
+    }
+}
+
 /* Classifies a file by its name alone. */
 static void add_file(void *ctx, const char *path, UNUSED const uint8_t *data, size_t size)
 {

@@ -11,6 +11,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/checkers/statistics.h"
@@ -19,7 +20,6 @@
 #include "tests/sim/workloads/disaster.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/replica_access.h"
-#include "tests/sim/checkers/disk_account.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 
@@ -556,6 +556,7 @@ void checker_step(struct checker *checker)
         each_replica(checker, check_leader);
         for (int i = 0; i < run->server_count; i++) {
             strays_check(checker, &run->servers[i]);
+            disk_account_check_held(&run->servers[i]);
             statistics_check(&checker->statistics[i], &run->servers[i]);
         }
         if (run->transactions != NULL) {
