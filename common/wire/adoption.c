@@ -41,21 +41,31 @@ enum adoption_outcome adoption_update_outcome(enum adoption_outcome so_far,
                                               const struct transaction_log_value *record)
 {
     ASSERT(record->producer_id == open->producer_id);
-    /* In version 2, each decision raises the epoch, so an epoch identifies one transaction. */
+    /* In version 2, each decision raises the epoch, so an epoch identifies one transaction. In
+     * earlier versions, the last transaction that lists the partition counts. */
     bool has_raised_epoch =
         record->client_transaction_version >= 2 && record->transaction_status >= PREPARE_COMMIT;
     if (record->producer_epoch - has_raised_epoch != open->producer_epoch) {
         return so_far;
     }
+    bool is_listed = lists_partition(record, open);
     switch (record->transaction_status) {
     case PREPARE_COMMIT:
-        return lists_partition(record, open) ? ADOPTION_COMMITTED : ADOPTION_UNDECIDED;
-    case COMPLETE_COMMIT: /* In earlier versions, the open transaction may be the next one. */
-        return has_raised_epoch ? ADOPTION_COMMITTED : ADOPTION_UNDECIDED;
+        return is_listed ? ADOPTION_COMMITTED : so_far;
     case PREPARE_ABORT:
+        return is_listed ? ADOPTION_ABORTED : so_far;
+    case COMPLETE_COMMIT:
+        if (has_raised_epoch) {
+            return ADOPTION_COMMITTED;
+        }
+        /* The stray may have lost its tail with the marker, so the decision stands. A later batch
+         * belongs to a transaction that this log has not recorded. */
+        return open->last_timestamp_ms <= record->transaction_last_update_timestamp_ms
+                   ? so_far
+                   : ADOPTION_UNDECIDED;
     case COMPLETE_ABORT:
-        return ADOPTION_ABORTED;
+        return has_raised_epoch ? ADOPTION_ABORTED : so_far;
     default:
-        return ADOPTION_UNDECIDED;
+        return is_listed ? ADOPTION_UNDECIDED : so_far;
     }
 }

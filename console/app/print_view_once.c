@@ -303,9 +303,10 @@ static void format_poll_error(const struct once *o, const struct options *option
         snprintf(why, ONCE_ERROR_BYTES, "%s", TEXT_SAFE(o->session.poll_error));
         return;
     }
-    char *none = TEXT_FORMAT(
-        "no response from any broker at %s; a slow network or login needs a longer --timeout",
-        options->target.bootstrap);
+    char *none =
+        TEXT_FORMAT("no response from any broker at %s; a slow network or login needs a longer "
+                    "--timeout, and a node that cannot finish starting logs what to do",
+                    options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
              TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error));
 }

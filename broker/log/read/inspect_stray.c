@@ -177,7 +177,8 @@ static void report_producers(struct stray_inspection *self)
             ASSERT((size_t)response->open_transactions.count < self->producers.open.count);
             response->open_transactions.items[response->open_transactions.count++] =
                 (struct inspect_stray_response_transaction){producer->id, producer->epoch,
-                                                            producer->txn_first_offset};
+                                                            producer->txn_first_offset,
+                                                            producer->last_timestamp};
         }
     }
 }

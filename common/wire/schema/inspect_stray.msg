@@ -8,6 +8,7 @@ request inspect_stray_request versions 0 flexible 0- key 20024
     producer_epoch int16 0-
     topic string 0-
     partition int32 0-
+    last_timestamp_ms int64 0-
 response inspect_stray_response versions 0 flexible 0- key 20024
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -20,6 +21,7 @@ response inspect_stray_response versions 0 flexible 0- key 20024
     producer_id int64 0-
     producer_epoch int16 0-
     first_offset int64 0-
+    last_timestamp_ms int64 0-  # That of the producer's last batch.
   outcomes []outcome 0-  # One for each transaction of the request.
     outcome int8 0-  # enum adoption_outcome
     transactional_id string 0-  # Empty if the log does not name the producer.

@@ -121,7 +121,7 @@ static void choose_leaders(struct stray_survey *s, struct arena *arena)
     FOR_EACH_ITEM(open, s->transactions) {
         *next++ = (struct inspect_stray_request_transaction){
             open->is.producer_id, open->is.producer_epoch, open->copy->is.topic,
-            open->copy->is.partition};
+            open->copy->is.partition, open->is.last_timestamp_ms};
     }
 }
 

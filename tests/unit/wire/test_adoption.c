@@ -60,7 +60,12 @@ static void only_a_recorded_commit_commits(UNUSED void **state)
         {ADOPTION_UNDECIDED, 0, PREPARE_COMMIT, 5, 1, ADOPTION_COMMITTED},
         {ADOPTION_UNDECIDED, 0, PREPARE_COMMIT, 5, 2, ADOPTION_UNDECIDED}, /* It was hanging. */
         {ADOPTION_UNDECIDED, 0, PREPARE_COMMIT, 6, 1, ADOPTION_UNDECIDED},
-        {ADOPTION_COMMITTED, 0, COMPLETE_COMMIT, 5, 2, ADOPTION_UNDECIDED},
+        {ADOPTION_COMMITTED, 0, COMPLETE_COMMIT, 5, 2, ADOPTION_COMMITTED},
+        {ADOPTION_UNDECIDED, 0, COMPLETE_COMMIT, 5, 2, ADOPTION_UNDECIDED},
+        {ADOPTION_ABORTED, 0, COMPLETE_COMMIT, 5, 2, ADOPTION_ABORTED},
+        {ADOPTION_COMMITTED, 0, ONGOING, 5, 2, ADOPTION_COMMITTED},
+        {ADOPTION_COMMITTED, 0, PREPARE_ABORT, 5, 2, ADOPTION_COMMITTED},
+        {ADOPTION_COMMITTED, 0, COMPLETE_ABORT, 5, 2, ADOPTION_COMMITTED},
         {ADOPTION_COMMITTED, 0, ONGOING, 5, 1, ADOPTION_UNDECIDED},
         {ADOPTION_UNDECIDED, 0, PREPARE_ABORT, 5, 1, ADOPTION_ABORTED},
         {ADOPTION_UNDECIDED, 2, PREPARE_COMMIT, 6, 1, ADOPTION_COMMITTED},
@@ -72,7 +77,7 @@ static void only_a_recorded_commit_commits(UNUSED void **state)
         {ADOPTION_UNDECIDED, 2, COMPLETE_ABORT, 6, 2, ADOPTION_ABORTED},
         {ADOPTION_UNDECIDED, 2, EMPTY, 5, 2, ADOPTION_UNDECIDED},
     };
-    const struct inspect_stray_request_transaction open = {7, 5, wire_str("t"), 1};
+    struct inspect_stray_request_transaction open = {7, 5, wire_str("t"), 1, 0};
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct transaction_log_value_topic topic = {wire_str("t"), {&(int32_t){c->partition}, 1}};
         struct transaction_log_value record = {.producer_id = 7,
@@ -82,6 +87,11 @@ static void only_a_recorded_commit_commits(UNUSED void **state)
                                                .transaction_partitions = {&topic, 1}};
         assert_int_equal(adoption_update_outcome(c->before, &open, &record), c->after);
     }
+    struct transaction_log_value earlier = {
+        .producer_id = 7, .producer_epoch = 5, .transaction_status = COMPLETE_COMMIT};
+    open.last_timestamp_ms = 1;
+    assert_int_equal(adoption_update_outcome(ADOPTION_COMMITTED, &open, &earlier),
+                     ADOPTION_UNDECIDED);
 }
 
 int main(void)
