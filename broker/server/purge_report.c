@@ -16,14 +16,14 @@ enum { PASS_POLL_MS = 50, ROUND_PAUSE_MIN_MS = 100, ROUND_PAUSE_MAX_MS = 10000 }
 
 static bool covers_namesake(const struct purge_pass *pass, const struct uuid *id)
 {
-    const struct broker *broker = CONTAINER_OF(pass, const struct broker, purge.pass);
+    const struct broker *broker = pass->ctx;
     return broker->purge.covers_name && image_topic_by_id(broker->image, id) == NULL &&
            !backups_keep_deleted(broker->image, id);
 }
 
 static bool is_name_claimed(const struct purge_pass *pass, const char *name, int32_t partition)
 {
-    const struct broker *broker = CONTAINER_OF(pass, const struct broker, purge.pass);
+    const struct broker *broker = pass->ctx;
     const struct image_topic *topic = image_topic_by_name(broker->image, name);
     const struct replica *replica =
         topic != NULL ? replicas_find(broker->replicas, &topic->id, partition) : NULL;
@@ -36,7 +36,7 @@ static void start_pass(struct broker *broker, const struct uuid *id,
     struct purge_report *self = &broker->purge;
     ASSERT(self->pass.running_jobs == 0);
     self->pass = (struct purge_pass){
-        .topic_id = *id, .covers = covers_namesake, .is_claimed = is_name_claimed};
+        .topic_id = *id, .covers = covers_namesake, .is_claimed = is_name_claimed, .ctx = broker};
     snprintf(self->pass.topic, sizeof self->pass.topic, "%.*s", purge->name.size, purge->name.data);
     self->is_running = true;
     self->covers_name = purge->covers_name;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
+#include "common/base/uuid.h"
 
 struct log_dir;
 
@@ -16,6 +17,7 @@ struct purge_pass {
     bool (*covers)(const struct purge_pass *pass, const struct uuid *id);
     /* Returns true if a replica of a live topic may yet open or replace this directory. */
     bool (*is_claimed)(const struct purge_pass *pass, const char *topic, int32_t partition);
+    const void *ctx; /* for the two functions */
     int running_jobs;
     struct err_text remains; /* The first thing that is left, with the remedy, or "". */
 };
