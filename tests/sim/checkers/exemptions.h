@@ -40,6 +40,9 @@
       "An unanswered CreateTopics may arrive after the deletion of its topic.")                    \
     X(UNREGISTERED_BROKERS, EXCUSED,                                                               \
       "Until all brokers register, a replication factor is too high and their release unknown.")   \
+    X(RESTORE_WITH_FULL_DISK, EXCUSED, "A restore is refused if a fault has filled a disk.")       \
+    X(RETURNED_RECORDS, EXCUSED,                                                                   \
+      "A follower needs the operator if an old disk brings back what all replicas had lost.")      \
     X(LAGGING_REPLICA, EXCUSED,                                                                    \
       "A follower or former leader returns OFFSET_OUT_OF_RANGE for an offset that it lacks.")      \
     X(STALE_HIGH_WATERMARK, EXCUSED,                                                               \

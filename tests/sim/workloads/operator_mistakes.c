@@ -6,6 +6,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier_internal.h"
@@ -35,6 +36,7 @@ struct mistaken_operator {
     int pending_batches; /* These are written after a loss, even if the faults have ended. */
     int sent_count;
     int64_t acked_end;
+    int32_t removed_epoch; /* the leader epoch when the directories were last removed, or -1 */
 };
 
 static void on_response(struct call *call, const struct client_result *result)
@@ -122,16 +124,9 @@ static void produce(struct mistaken_operator *self, int32_t leader)
     call_send(call, cluster_broker(leader), TIMEOUT_MS / 2, 0);
 }
 
-/* The controller refuses to combine compaction with tiering. */
-static void change_config(struct mistaken_operator *self)
+static void set_config(struct mistaken_operator *self, const char *const change[2])
 {
-    static const char *const changes[][2] = {
-        {"retention.ms", "700"},       {"retention.ms", "-1"},
-        {"retention.bytes", "300"},    {"retention.bytes", "-1"},
-        {"cleanup.policy", "compact"}, {"cleanup.policy", "compact,delete"},
-        {"cleanup.policy", "delete"},  {"remote.storage.enable", "true"}};
     struct simulation *run = self->actor.simulation;
-    const char *const *change = changes[random_below(run, ARRAY_LENGTH(changes))];
     struct call *call = begin(self, WIRE_INCREMENTAL_ALTER_CONFIGS, 1);
     struct incremental_alter_configs_request *body = call->body;
     struct incremental_alter_configs_request_resource *resource =
@@ -142,6 +137,17 @@ static void change_config(struct mistaken_operator *self)
     resource->configs.items->value = wire_str(change[1]);
     sim_note(run->sim, "the operator sets %s=%s for %s", change[0], change[1], self->topic);
     call_send(call, cluster_any(), TIMEOUT_MS, 0);
+}
+
+/* The controller refuses to combine compaction with tiering. */
+static void change_config(struct mistaken_operator *self)
+{
+    static const char *const changes[][2] = {
+        {"retention.ms", "700"},       {"retention.ms", "-1"},
+        {"retention.bytes", "300"},    {"retention.bytes", "-1"},
+        {"cleanup.policy", "compact"}, {"cleanup.policy", "compact,delete"},
+        {"cleanup.policy", "delete"},  {"remote.storage.enable", "true"}};
+    set_config(self, changes[random_below(self->actor.simulation, ARRAY_LENGTH(changes))]);
 }
 
 static void delete_records(struct mistaken_operator *self, int32_t leader)
@@ -197,6 +203,9 @@ static void remove_directories(void *ctx)
                 sim_disk_remove(server->node, path);
             }
         }
+    }
+    if (image_topic_by_name(checker_committed_image(run->checker), self->topic) != NULL) {
+        self->removed_epoch = checker_committed_leader_epoch(run->checker, self->topic, 0);
     }
     count_fault(run, FAULT_KILL);
     self->batch_records_max = 2 << random_below(run, 6);
@@ -283,6 +292,7 @@ static void select_topic(struct mistaken_operator *self, int number)
 {
     self->topic_number = number;
     self->acked_end = 0;
+    self->removed_epoch = -1;
     self->batch_records_max = 2;
     snprintf(self->topic, sizeof self->topic, MISTAKE_TOPIC_PREFIX "%d", number);
 }
@@ -314,6 +324,22 @@ static bool has_reported_loss(const struct mistaken_operator *self, const struct
     return described_start >= 0 && described_start < range->next_offset;
 }
 
+/* An old copy of a disk can bring back records that the operator had removed from every replica.
+ * The follower keeps them until the operator accepts their loss, as operations.md describes. */
+static bool has_conflict_over_removed_records(const struct mistaken_operator *self)
+{
+    const struct simulation *run = self->actor.simulation;
+    FOR_EACH(server, run->servers, run->broker_count) {
+        const struct replica *replica = server_find_replica(server, self->topic, 0);
+        if (replica != NULL && replica_log(replica) != NULL && self->removed_epoch >= 0 &&
+            replica_statistics(replica).conflict_offset >= 0 &&
+            log_epoch_at(replica->log, replica->high_watermark - 1) <= self->removed_epoch) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void step(struct actor *actor)
 {
     struct mistaken_operator *self = CONTAINER_OF(actor, struct mistaken_operator, actor);
@@ -338,6 +364,10 @@ static void step(struct actor *actor)
     }
     if (run->recovering && exempt(EXEMPT_UNRECORDED_DELETION, has_reported_loss(self, topic))) {
         delete_topic(self, self->topic);
+    }
+    if (run->recovering &&
+        exempt(EXEMPT_RETURNED_RECORDS, has_conflict_over_removed_records(self))) {
+        set_config(self, (const char *const[]){"unclean.leader.election.enable", "true"});
     }
     int32_t leader =
         run->recovering && self->pending_batches == 0 ? -1 : txn_leader(actor, self->topic, 0);

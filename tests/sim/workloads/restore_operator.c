@@ -27,6 +27,14 @@ struct restore_operator {
     struct err_text status;
 };
 
+static bool names_full_broker(const struct restore_operator *self)
+{
+    static const char prefix[] = "disk space: broker ";
+    const char *at = strstr(self->status.text, prefix);
+    return at != NULL &&
+           self->actor.simulation->servers[strtol(at + strlen(prefix), NULL, 10) - 1].disk.was_full;
+}
+
 static void check_error(struct restore_operator *self, int16_t error, struct wire_str message)
 {
     err_set(&self->status, "%s: %.*s", kafka_error_name(error), MAX(message.size, 0),
@@ -35,6 +43,7 @@ static void check_error(struct restore_operator *self, int16_t error, struct wir
      * is unknown. */
     if (error == KAFKA_CORRUPT_MESSAGE ||
         (error != KAFKA_NONE && !kafka_error_retriable(error) &&
+         !exempt(EXEMPT_RESTORE_WITH_FULL_DISK, names_full_broker(self)) &&
          !exempt(EXEMPT_UNREGISTERED_BROKERS, error == KAFKA_INVALID_REPLICATION_FACTOR ||
                                                   error == KAFKA_UNSUPPORTED_VERSION))) {
         report_violation(&self->actor.simulation->status, "a request for %s failed with %s",
