@@ -561,7 +561,7 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
             task_count_items(controller, topic.part_count);
         }
     }
-    if (request->includes_purges) {
+    if (request->includes_purges && !task_is_paused(controller)) {
         topic_purges_list(controller, call);
     }
 }

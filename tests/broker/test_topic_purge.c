@@ -286,6 +286,26 @@ static void a_full_table_gives_up_only_finished_purges(UNUSED void **state)
     assert_int_equal(purge(uuid_zero(), "u"), KAFKA_NONE);
 }
 
+/* Each slice used to append the purges again, beyond the end of the response's array. */
+static void a_listing_of_several_slices_has_each_purge_once(UNUSED void **state)
+{
+    enum { HELD_COUNT = 5 };
+    start(THREE_BROKERS);
+    for (int i = 0; i < HELD_COUNT; i++) {
+        brokers_create_topic(t, "held");
+        brokers_delete_topic(t, "held");
+    }
+    kill_third_broker();
+    delete_and_purge();
+    for (int32_t i = 1; i <= 2; i++) {
+        brokers_get(t, i)->broker->controller->config.slice_items = 4;
+    }
+    struct list_deleted_topics_request request = {.name = WIRE_STR_NULL, .includes_purges = true};
+    const struct list_deleted_topics_response *list =
+        call_at(1, WIRE_LIST_DELETED_TOPICS, 0, &request);
+    assert_int_equal(list->topics.count, HELD_COUNT + 1);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, stop)
 
 int main(void)
@@ -301,6 +321,7 @@ int main(void)
         TEST(a_broker_of_other_software_is_named),
         TEST(the_store_is_awaited_and_searched),
         TEST(a_full_table_gives_up_only_finished_purges),
+        TEST(a_listing_of_several_slices_has_each_purge_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
