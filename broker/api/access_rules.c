@@ -140,7 +140,7 @@ void access_hide_deleted_topics(struct request *request, void *message)
     int32_t count = 0;
     FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
         if (api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
-            topic->borrowers = wire_str("");
+            topic->borrowers = topic->source = wire_str("");
             topic->source = wire_str("");
             response->topics.items[count++] = *topic;
         }

@@ -10,6 +10,7 @@
 #include "broker/controller/backup_rows.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/release_level.h"
+#include "broker/metadata/restores.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/broker_heartbeat.h"
@@ -35,6 +36,26 @@ static struct wire_str describe_source(const struct image *image, const struct u
     return wire_str(
         arena_printf(arena, "%.249s (id %s) of cluster %.80s", wire_str_dup(arena, row.source_name),
                      UUID_TEXT(&row.source_topic_id), wire_str_dup(arena, row.cluster_id)));
+}
+
+static bool borrows_segments(const struct image *image, const struct uuid *id)
+{
+    LOCAL_ARENA(arena);
+    struct stored_restore row;
+    bool was_restored = read_topic_row(image, STORED_RESTORES, id, &arena, &row);
+    for (int32_t i = 0; was_restored && i < row.partition_count; i++) {
+        if (restores_get_partition(image, id, i, &arena).borrowed_segment_count > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct uuid find_live_id(const struct image *image, struct wire_str name,
+                                struct arena *arena)
+{
+    const struct image_topic *live = image_topic_by_name(image, wire_str_dup(arena, name));
+    return live != NULL ? live->id : uuid_zero();
 }
 
 static int find_pending(const struct stored_topic_purge *purge, int32_t broker_id)
@@ -113,7 +134,8 @@ static enum kafka_error plan_purge(const struct image *image, const struct api_c
     struct stored_topic_purge old = {
         .name = request->purged_name,
         .first_name = wire_str(held_topic_first_name(image, id, "", call->arena)),
-        .source = describe_source(image, id, call->arena)};
+        .source = describe_source(image, id, call->arena),
+        .borrows = borrows_segments(image, id)};
     bool exists = read_topic_row(image, STORED_TOPIC_PURGES, id, call->arena, &old);
     *purge = old;
     purge->request_offset = image_offset(image) + 1;
@@ -144,6 +166,9 @@ static enum kafka_error plan_purge(const struct image *image, const struct api_c
         return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
                         "too many purges are unfinished; `barnabas topic list-deleted` shows what "
                         "they wait for");
+    }
+    if (purge->covers_name) {
+        purge->live_topic_id = find_live_id(image, purge->name, call->arena);
     }
     return KAFKA_NONE;
 }
@@ -232,31 +257,64 @@ static const char *describe_pending(const struct image *image,
     return text;
 }
 
+static void list_purge(struct controller *controller, struct api_call *call, const struct uuid *id,
+                       const struct stored_topic_purge *purge)
+{
+    const struct image *image = controller->image;
+    struct list_deleted_topics_response *response = call->response;
+    response->topics.items[response->topics.count++] = (struct list_deleted_topics_response_topic){
+        .name = purge->name,
+        .topic_id = *id,
+        .partition_count = purge->partition_count,
+        .borrowers = wire_str(backup_rows_name_borrowers(&controller->restore_sources, image, id,
+                                                         purge->partition_count, call->arena)),
+        .source = purge->source,
+        .borrows = purge->borrows,
+        .is_purged = purge->finished_offset > 0,
+        .purge_status = wire_str(describe_pending(image, purge, call->arena))};
+}
+
+/* An operator who names a newer live topic has forgotten to delete it, and repeats no purge. */
+static void list_last_finished(struct controller *controller, struct api_call *call,
+                               struct wire_str word)
+{
+    struct uuid live_id = find_live_id(controller->image, word, call->arena);
+    struct uuid last_id = uuid_zero();
+    struct stored_topic_purge last = {0};
+    FOR_EACH_ROW(row, controller->image, STORED_TOPIC_PURGES, "") {
+        struct stored_topic_purge purge;
+        if (row->number > last.finished_offset && stored_row_read(row, call->arena, &purge) &&
+            (wire_str_is(word, row->key) || wire_str_equal(word, purge.name))) {
+            last = purge;
+            last_id = row->parts.topic_id;
+        }
+    }
+    if (last.finished_offset > 0 &&
+        (uuid_is_zero(&live_id) || uuid_equal(&live_id, &last.live_topic_id))) {
+        list_purge(controller, call, &last_id, &last);
+    }
+}
+
 void topic_purges_list(struct controller *controller, struct api_call *call)
 {
     const struct image *image = controller->image;
     const struct list_deleted_topics_request *request = call->request;
     struct list_deleted_topics_response *response = call->response;
+    ASSERT(!response->confirms_purges); /* The response has space for each purge only once. */
     response->confirms_purges = true;
     FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
         topic->source = describe_source(image, &topic->topic_id, call->arena);
+        topic->borrows = borrows_segments(image, &topic->topic_id);
     }
     backups_index_sources(&controller->restore_sources, image);
     FOR_EACH_ROW(row, image, STORED_TOPIC_PURGES, "") {
         struct stored_topic_purge purge;
-        if (row->number != 0 || !stored_row_read(row, call->arena, &purge) ||
-            (request->name.size >= 0 && !wire_str_equal(request->name, purge.name))) {
-            continue;
+        if (row->number == 0 && stored_row_read(row, call->arena, &purge) &&
+            (request->name.size < 0 || wire_str_equal(request->name, purge.name))) {
+            list_purge(controller, call, &row->parts.topic_id, &purge);
         }
-        response->topics.items[response->topics.count++] =
-            (struct list_deleted_topics_response_topic){
-                .name = purge.name,
-                .topic_id = row->parts.topic_id,
-                .partition_count = purge.partition_count,
-                .borrowers = wire_str(backup_rows_name_borrowers(
-                    &controller->restore_sources, image, &row->parts.topic_id,
-                    purge.partition_count, call->arena)),
-                .source = purge.source,
-                .purge_status = wire_str(describe_pending(image, &purge, call->arena))};
+    }
+    if (request->finished_purge_of.size > 0) {
+        list_last_finished(controller, call, request->finished_purge_of);
     }
 }

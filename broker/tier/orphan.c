@@ -69,7 +69,8 @@ bool tier_owns_orphan(const struct tiered_partition *partition)
             partition, LOGGER_WARN,
             "topic id %s has %zu remote segments, but no tiered topic has that id. They "
             "are kept, because the metadata quorum was once recovered or " REMOTE_LOG_METADATA_TOPIC
-            " has lost records. If the topic was deleted, run `barnabas topic purge` with its id",
+            " has lost records. If the topic was deleted, run `barnabas topic purge --unheld` with "
+            "its id",
             UUID_TEXT(&remote->topic_id), remote->segment_count);
     }
     return false;

@@ -184,9 +184,9 @@ static const struct command commands[] = {
      .confirm = "NAME with --replace, or cluster to replace several", .example = "orders"},
     {"topic purge", "NAME",
      "erase all deleted topics of this name and their recovery points, and wait for every broker; "
-     "NAME may be the id of "
-     "one",
-     .action = &action_topic_purge, .confirm = "NAME", .example = "orders --confirm orders"},
+     "NAME may be the id of one",
+     .action = &action_topic_purge, .options = "unheld", .confirm = "NAME",
+     .example = "orders --confirm orders"},
     {"topic truncate", "TOPIC[-PARTITION] [TO]",
      "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
      "default latest",

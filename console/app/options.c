@@ -268,6 +268,8 @@ static const struct option_row rows[] = {
     {"no-groups", 0, NULL, "restore no committed offsets", OFFSET(recovery.skips_groups)},
     {"replace", 0, NULL, "delete a topic that has taken the name", OFFSET(recovery.replaces)},
     {"allow-loss", 0, NULL, "continue even if replicas are lost", OFFSET(recovery.allows_loss)},
+    {"unheld", 0, NULL, "erase the remains of a deleted topic that the cluster no longer lists",
+     OFFSET(recovery.purges_unheld)},
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "

@@ -33,6 +33,7 @@ struct recovery_options {
     bool skips_groups;
     bool replaces;
     bool allows_loss;
+    bool purges_unheld;
 };
 
 /* Returns a copy in `arena` of a response that has error_code and error_message. If it reports an

@@ -134,7 +134,7 @@ static void purge_item(struct purge_pass *pass, struct log_dir *dir, struct set_
     } else {
         PURGE_PASS_NOTE(pass,
                         "%s has a stray replica of an earlier topic of this name; erase it with "
-                        "`barnabas topic purge %s`",
+                        "`barnabas topic purge %s --unheld`",
                         dir->path, UUID_TEXT(&item->topic_id));
     }
 }

@@ -6,6 +6,9 @@ request list_deleted_topics_request versions 0 flexible 0- key 20010
   name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
   includes_backups bool 0- tag 10000 0-  # Then also lists the topics of which only the recovery points are left.
   includes_purges bool 0- tag 10220 0-  # Then also lists the unfinished purges, with a deleted_ms of 0.
+  # With includes_purges: a name or the text of an id, whose last finished purge is then the last entry.
+  # A name does not select a purge that is older than the live topic of that name.
+  finished_purge_of string 0- tag 10221 0-
   leaving_broker_id int32 0- default -1 tag 10230 0-  # See stranded_partition_count.
 response list_deleted_topics_response versions 0 flexible 0- key 20010
   throttle_time_ms int32 0-
@@ -28,6 +31,8 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     borrowers string 0- tag 10001 0-  # The restored topics that borrow its segments, with commas.
     source string 0- tag 10220 0-  # With includes_purges: the topic from which it was restored, if any.
     purge_status string 0- tag 10221 0-  # What its purge waits for, fit to show; empty without a purge.
+    is_purged bool 0- tag 10222 0-  # See finished_purge_of.
+    borrows bool 0- tag 10223 0-  # Some of its records are in objects of `source`, which its purge does not erase.
     # The further partitions that would be lost if leaving_broker_id and all drained brokers were
     # removed, and of which that broker has a complete replica. Release 0.10.0 does not count them.
     stranded_partition_count int32 0- default -1 tag 10230 0-

@@ -68,6 +68,8 @@ data stored_topic_purge versions 0 flexible 0- key 20022
   pending []broker 0-
     id int32 0-
     remains string 0-  # From its last report, or empty.
+  borrows bool 0- tag 10220 0-  # See list_deleted_topics.msg.
+  live_topic_id uuid 0- tag 10221 0-  # The topic that had the name at the last request by name, or zero.
 
 # describe_restores.msg explains the fields of the last two.
 data stored_restore versions 0 flexible 0- key 20014

@@ -21,6 +21,9 @@ void held_topics_query(struct action_query *q, const struct action_spec *spec,
                                                .includes_purges =
                                                    str_equal(spec->ops->name, "topic-purge"),
                                                .leaving_broker_id = spec->broker};
+    if (body.includes_purges) {
+        body.finished_purge_of = wire_str(arena_strdup(&q->arena, spec->topic));
+    }
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0,
                       arena_dup(&q->arena, &body, sizeof body), read_listing, NULL);
 }

@@ -9,27 +9,32 @@ enum { PURGE_TIMEOUT_MS = 60000 };
 
 static bool is_selected(const struct list_deleted_topics_response_topic *t, const char *word)
 {
-    return wire_str_is(t->name, word) || str_equal(UUID_TEXT(&t->topic_id), word);
+    return !t->is_purged &&
+           (wire_str_is(t->name, word) || str_equal(UUID_TEXT(&t->topic_id), word));
 }
 
+/* A row's `data` describes the topic whose segments it borrows, or is NULL. */
 static void add_deleted(struct action_plan *plan,
                         const struct list_deleted_topics_response_topic *t)
 {
-    action_resource_row(plan, wire_str_dup(&plan->arena, t->name),
-                        t->purge_status.size > 0
-                            ? TEXT_FORMAT("id %s, being purged", UUID_TEXT(&t->topic_id))
-                            : held_topics_describe(t, TEXT_BUFFER),
-                        NULL)
-        ->topic_id = t->topic_id;
+    char *source = wire_str_dup(&plan->arena, t->source);
+    const char *state = t->purge_status.size == 0
+                            ? held_topics_describe(t, TEXT_BUFFER)
+                            : TEXT_FORMAT("id %s, %s purged", UUID_TEXT(&t->topic_id),
+                                          t->is_purged ? "already" : "being");
+    struct action_row *row =
+        action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state, NULL);
+    row->topic_id = t->topic_id;
+    row->data = t->borrows ? source : NULL;
     if (t->borrowers.size > 0) {
         PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
                   TEXT_SAFE(wire_str_dup(&plan->arena, t->borrowers)));
     }
     if (t->source.size > 0) {
-        PLAN_NOTE(plan,
-                  "It was restored from %s, whose objects are not erased, even if it borrowed "
-                  "them; purge that topic too, or delete its objects.",
-                  TEXT_SAFE(wire_str_dup(&plan->arena, t->source)));
+        PLAN_NOTE(
+            plan,
+            "It %s %s, whose objects are not erased; purge that topic too, or delete its objects.",
+            t->borrows ? "borrows segments from" : "was restored from", TEXT_SAFE(source));
     }
 }
 
@@ -46,7 +51,9 @@ static bool repeat_preview(struct action_plan *plan, const struct action_spec *s
     }
     action_resource_begin(plan, shown->row_count);
     FOR_EACH(row, shown->rows, shown->row_count) {
-        action_resource_row(plan, row->topic, row->from_text, NULL)->topic_id = row->topic_id;
+        struct action_row *copy = action_resource_row(plan, row->topic, row->from_text, NULL);
+        copy->topic_id = row->topic_id;
+        copy->data = row->data != NULL ? arena_strdup(&plan->arena, row->data) : NULL;
     }
     text_add(plan->notice, "%s", shown->notice);
     return true;
@@ -65,24 +72,33 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     }
     action_resource_begin(plan, deleted->topics.count + 1);
     FOR_EACH_ITEM(t, deleted->topics) {
-        if (is_selected(t, spec->topic)) {
+        if (is_selected(t, spec->topic) || (t->is_purged && plan->row_count == 0)) {
             add_deleted(plan, t);
         }
     }
-    if (plan->row_count == 0 && deleted->confirms_purges) {
+    if (plan->row_count == 0 && deleted->confirms_purges && spec->recovery.purges_unheld) {
         struct uuid id;
         action_resource_row(plan, spec->topic, "whatever the brokers have left of it", NULL)
             ->topic_id = uuid_parse(spec->topic, &id) ? id : uuid_zero();
-        PLAN_NOTE(plan, "The cluster holds no such topic, so check the spelling.");
+        PLAN_NOTE(plan, "The cluster holds no such topic, so check the spelling. Any segments that "
+                        "it borrowed are not erased.");
     }
-    if (model_find_topic(m, spec->topic) != NULL) {
+    bool is_live = model_find_topic(m, spec->topic) != NULL;
+    if (plan->row_count == 0) {
+        return ERR_FAIL(
+            text, false, "the cluster holds no deleted topic %s; %s%s", spec->topic,
+            is_live ? "the topic of this name exists, so delete it first"
+                    : "see `barnabas topic list-deleted`",
+            deleted->confirms_purges
+                ? ". To erase the remains of a deleted topic that is not listed, add --unheld"
+                : "");
+    }
+    if (is_live) {
         PLAN_NOTE(plan, "The existing topic of this name keeps its records.");
     }
-    PLAN_NOTE(plan, "The deleted records will be erased permanently, also in remote storage and in "
-                    "all recovery points.");
-    err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list-deleted`",
-            spec->topic);
-    return plan->row_count > 0;
+    PLAN_NOTE(plan, "The deleted topic's own files, remote segments and recovery points will be "
+                    "erased permanently.");
+    return true;
 }
 
 static void send_request(struct admin_request *r, const struct action *a)
@@ -95,17 +111,34 @@ static void send_request(struct admin_request *r, const struct action *a)
     held_topics_send_next(r, NULL);
 }
 
-static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+static const struct list_deleted_topics_response_topic *find_unfinished(const struct action *a)
 {
     const struct list_deleted_topics_response *deleted = a->spec.queried;
-    const struct list_deleted_topics_response_topic *t = ARRAY_FIND(
-        one, deleted->topics.items, deleted->topics.count, is_selected(one, a->spec.topic));
+    return ARRAY_FIND(t, deleted->topics.items, deleted->topics.count,
+                      is_selected(t, a->spec.topic));
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct list_deleted_topics_response *deleted = a->spec.queried;
+    const struct list_deleted_topics_response_topic *t = find_unfinished(a);
+    const struct action_row *borrower =
+        ARRAY_FIND(row, a->plan.rows, a->plan.row_count, row->data != NULL);
     LOCAL_ARENA(arena);
     if (!deleted->confirms_purges) {
         text_add(now, "the cluster runs Barnabas 0.10.0, which cannot confirm a purge; upgrade it");
+    } else if (t == NULL && borrower != NULL) {
+        text_add(now,
+                 "the topic's own data is gone, but its borrowed segments were not erased; they "
+                 "stay until you purge %s, or delete its objects",
+                 TEXT_SAFE(borrower->data));
     } else if (t == NULL) {
-        text_add(now, "erased on every registered broker; copies in other topics, on removed disks "
-                      "and in a bucket's old versions are not covered");
+        text_add(now,
+                 "no registered broker has anything left of it; %scopies in other topics, on "
+                 "removed disks and in a bucket's old versions are not covered",
+                 model_find_topic(m, a->spec.topic) != NULL
+                     ? "the existing topic of this name keeps its records; "
+                     : "");
     } else if (t->purge_status.size == 0) {
         text_add(now, "topic id %s is still held", UUID_TEXT(&t->topic_id));
     } else {
@@ -115,7 +148,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
         }
         text_add(now, "%s", TEXT_SAFE(wire_str_dup(&arena, t->purge_status)));
     }
-    return deleted->confirms_purges && t == NULL;
+    return deleted->confirms_purges && t == NULL && borrower == NULL;
 }
 
 static enum batch_step await_brokers(struct action *a, const struct model *m, char why[TEXT_MAX])
@@ -124,15 +157,17 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
     if (verify(a, m, why)) {
         return BATCH_STEP_END;
     }
-    text_format(a->copy.wait_reason, "%s", why);
-    if (!a->stop && m->taken_ms - a->response_ms < timeout_ms) {
-        return BATCH_STEP_WAIT;
+    if (find_unfinished(a) != NULL) {
+        text_format(a->copy.wait_reason, "%s", why);
+        if (!a->stop && m->taken_ms - a->response_ms < timeout_ms) {
+            return BATCH_STEP_WAIT;
+        }
+        text_format(why, "the purge is not confirmed: %s. Repeat the command to wait again",
+                    a->copy.wait_reason);
     }
     FOR_EACH_MUTABLE(row, a->plan.rows, a->plan.row_count) {
         row->state = ACTION_ROW_FAILED; /* The accepted request has marked it as done. */
     }
-    text_format(why, "the purge is not confirmed: %s. Repeat the command to wait again",
-                a->copy.wait_reason);
     return BATCH_STEP_STOP;
 }
 
