@@ -176,7 +176,7 @@ void log_dir_each_unopened(const struct log_dir *dir,
                            void *ctx)
 {
     HASH_FOREACH(entry, dir->entries) {
-        if (entry->log == NULL && entry->on_disk && !entry->renaming) {
+        if (entry->log == NULL && entry->on_disk && !entry->renaming && !entry->moving_in) {
             each(ctx, entry->topic, entry->partition, &entry->topic_id);
         }
     }

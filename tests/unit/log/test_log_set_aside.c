@@ -166,6 +166,18 @@ static void on_moved(void *ctx, enum err error, const struct err_text *text)
     ((struct log_fixture *)ctx)->completed = true;
 }
 
+static void refuse_unopened(UNUSED void *ctx, const char *topic, int32_t partition,
+                            UNUSED const struct uuid *topic_id)
+{
+    fail_msg("%s-%d is being moved, and must not be held or become a stray", topic, partition);
+}
+
+static bool check_destination(void *dir)
+{
+    log_dir_each_unopened(dir, refuse_unopened, NULL);
+    return false;
+}
+
 static void test_move_takes_the_files_along(void **state)
 {
     (void)state;
@@ -182,7 +194,8 @@ static void test_move_takes_the_files_along(void **state)
             log_discard(fx->log, 5);
         }
         (void)log_move_continue(move, 100);
-        assert_true(step < 1000 && fixture_run(fx, 100));
+        assert_true(step < 1000);
+        (void)sim_run_until(fx->sim, check_destination, destination, 100, UINT64_MAX);
     }
     assert_set_aside_from(fx, "/data/other", 5);
     assert_int_equal(count_files(fx, "/data/other", SKIPPED_SUFFIX, -1), 1);
