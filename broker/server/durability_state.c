@@ -9,6 +9,7 @@
  *
  * If a topic is configured to sync less often, the markers are removed until the next restart. That
  * topic keeps syncing every write until the removal is durable. */
+#include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 
 static void on_marker_removed(void *ctx, enum err error)
@@ -52,13 +53,30 @@ int64_t durability_flush_messages(struct broker *broker, int64_t wanted)
     return self->marked ? 1 : wanted;
 }
 
+static void note_stray(void *ctx, const char *topic, int32_t partition UNUSED,
+                       const struct uuid *topic_id)
+{
+    struct broker *broker = ctx;
+    broker->durability.withholds_epoch |=
+        strcmp(topic, QUORUM_TOPIC) != 0 && image_topic_by_id(broker->image, topic_id) == NULL;
+}
+
+void durability_check_strays(struct broker *broker)
+{
+    for (int i = 0; i < broker->dir_count && replicas_count(broker->replicas) == 0; i++) {
+        if (!log_dir_failed(broker->dirs[i]) && broker->found[i].intact_broker_epoch < 0) {
+            log_dir_each_unopened(broker->dirs[i], note_stray, broker);
+        }
+    }
+}
+
 void durability_write_markers(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
     ASSERT(broker->registration.broker_epoch >= 0);
     /* With such a default, the first topic removes the marker, but an earlier backup would keep it.
      */
-    if (self->allows_unsynced ||
+    if (self->allows_unsynced || self->withholds_epoch ||
         settings_long(broker->settings->values, "log.flush.interval.messages") != 1) {
         return;
     }

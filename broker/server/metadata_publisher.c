@@ -242,6 +242,7 @@ void metadata_publisher_finish_start(struct broker *broker)
     if (broker->publishing && !broker->has_all_replicas) {
         broker->has_all_replicas = true;
         (void)replicas_continue_update(broker->replicas, &(int64_t){INT64_MAX});
+        durability_check_strays(broker);
         replicas_rename_strays(broker->replicas);
     }
 }

@@ -102,6 +102,7 @@ struct durability_state {
     bool marked;
     /* A durability marker file could not be removed because the disk was full. */
     bool removal_failed;
+    bool withholds_epoch; /* See durability_check_strays(). */
     int waiting; /* The number of log directories whose durability marker file is being removed. */
 };
 
@@ -374,6 +375,11 @@ void producer_ids_wait(void *ctx, struct env_post *ready);
 /* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
  * Call this once the broker is registered and its replicas are configured. */
 void durability_write_markers(struct broker *broker);
+/* Call this before the strays are renamed. If they may have lost records, and the metadata
+ * neither knows them nor assigns any replica, this run stores no broker epoch. The real metadata
+ * may return, and a new cluster assigns the same first epochs, so the loss would pass for a clean
+ * shutdown. */
+void durability_check_strays(struct broker *broker);
 /* Returns the effective flush.messages for a topic whose configured value is `wanted`. The log
  * directories may contain a marker file which promises that all acknowledged records are fsynced.
  * Until those files have been removed, the result is 1. */

@@ -72,7 +72,7 @@ void stop_close_dirs(struct broker *broker)
     if (broker->stop_waits) {
         return;
     }
-    int64_t epoch = broker->registration.broker_epoch;
+    int64_t epoch = broker->durability.withholds_epoch ? -1 : broker->registration.broker_epoch;
     /* Start the count at 1, so that it cannot reach zero before the loop has begun closing every
      * directory. */
     broker->dirs_waiting = 1;

@@ -335,6 +335,22 @@ static void a_held_replica_keeps_its_commit_point(UNUSED void **state)
     assert_true(log_dir_damage_stats(replica->dir).found > 0);
 }
 
+/* The wrong metadata could assign the broker epoch that the real one remembers. */
+static void wrong_metadata_hides_no_unclean_shutdown(UNUSED void **state)
+{
+    start(ONE_BROKER);
+    save_metadata();
+    fill_topic("a", 1);
+    brokers_set_topic_config(t, "a", "flush.messages", "1000");
+    brokers_run(t, 1000);
+    brokers_kill(t, 1);
+    mount_old_metadata();
+    restart(1);
+    assert_false(sim_disk_exists(disk(1), "/data/a/.barnabas-synced"));
+    boot_with_real_metadata();
+    assert_int_equal(brokers_get(t, 1)->broker->found[0].intact_broker_epoch, -1);
+}
+
 static void a_full_disk_erases_no_stray(UNUSED void **state)
 {
     char names[2][TEST_TOPIC_NAME_BYTES];
@@ -613,6 +629,7 @@ int main(void)
         cmocka_unit_test_teardown(replicas_return_with_the_real_metadata, stop),
         cmocka_unit_test_teardown(a_stray_keeps_its_commit_point, stop),
         cmocka_unit_test_teardown(a_held_replica_keeps_its_commit_point, stop),
+        cmocka_unit_test_teardown(wrong_metadata_hides_no_unclean_shutdown, stop),
         cmocka_unit_test_teardown(a_full_disk_erases_no_stray, stop),
         cmocka_unit_test_teardown(a_stray_catches_up_before_it_is_in_sync, stop),
         cmocka_unit_test_teardown(a_stray_returns_in_its_own_directory, stop),
