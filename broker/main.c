@@ -77,6 +77,24 @@ static void on_ready(void *ctx, struct broker *broker)
     broker_record_pauses(broker);
 }
 
+static void print_adoption_steps(const struct options *options, const char *cluster_id)
+{
+    bool is_standalone = options->format_voters == BROKER_FORMAT_STANDALONE;
+    printf("formatted for a new cluster with id %s; the partitions are kept as strays.\n",
+           cluster_id);
+    if (options->scram_count == 0) {
+        puts("The users and ACLs are lost. If the nodes or you log in with SCRAM, first repeat "
+             "this command with --add-scram for a user in super.users.");
+    }
+    printf(
+        "Run this command on every node%s, start them all, and run `barnabas topic adopt '*'`.\n",
+        is_standalone ? ", with --no-initial-controllers instead of --standalone" : "");
+    if (is_standalone) {
+        puts("This node is the only voter; then add the other controllers with `barnabas quorum "
+             "add-voter`.");
+    }
+}
+
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
     struct program *program = ctx;
@@ -85,9 +103,7 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     } else if (code != BROKER_EXIT_OK) {
         logger_error(program->logger, "exiting with status %d: %s", (int)code, why);
     } else if (program->options->keep_partitions) {
-        printf("formatted for a new cluster with id %s; the partitions are kept as strays.\n"
-               "Do the same on every node, start them all, and run `barnabas topic adopt '*'`.\n",
-               broker_cluster_id(broker));
+        print_adoption_steps(program->options, broker_cluster_id(broker));
     } else if (program->options->ignore_formatted) {
         printf("all log directories are formatted for cluster %s\n", broker_cluster_id(broker));
     } else if (program->options->format) {

@@ -11,6 +11,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/action_query.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
@@ -212,14 +213,19 @@ static void plan(struct runner *p, const struct model *m)
     }
 }
 
-static void advance(struct runner *p)
+static void report_progress(struct runner *p)
 {
-    struct action *a = p->action;
     if (!p->run->quiet) {
         p->progress.target = &p->options->target;
         p->progress.prints_title = !p->run->plan_printed;
-        print_progress(&p->progress, a, clock_ms());
+        print_progress(&p->progress, p->action, clock_ms());
     }
+}
+
+static void advance(struct runner *p)
+{
+    struct action *a = p->action;
+    report_progress(p);
     if (a->plan.copies_data) {
         set_poll_scope(p);
     }
@@ -239,6 +245,10 @@ static void on_snapshot(void *ctx, const struct model *m)
 {
     struct runner *p = ctx;
     bool is_reading = p->validating || (p->action->running_query != NULL && !p->action->query);
+    if (action_query_progress(p->action, clock_ms())[0] != '\0') {
+        is_reading = true; /* The query takes just as long again after the confirmation. */
+        report_progress(p);
+    }
     if (is_reading && p->action->spec.ops->reads_store && m->unreachable_ms == 0) {
         session_set_deadline(&p->session, p->timeout_ms);
     }

@@ -3,6 +3,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "console/actions/engine/action_query.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"
@@ -83,7 +84,8 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     const char *term = getenv("TERM");
     struct action_progress t = action_progress(a);
     bool copies = copy_progress_applies(a) && a->copy.total_bytes > 0;
-    print_wait_reason(p, action_is_running(a) ? a->copy.wait_reason : "", now_ms);
+    print_wait_reason(
+        p, action_is_running(a) ? a->copy.wait_reason : action_query_progress(a, now_ms), now_ms);
     if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
         return;
     }

@@ -14,6 +14,7 @@
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
+#include "console/model/advice.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 #include "console/model/freshness.h"
@@ -303,12 +304,14 @@ static void format_poll_error(const struct once *o, const struct options *option
         snprintf(why, ONCE_ERROR_BYTES, "%s", TEXT_SAFE(o->session.poll_error));
         return;
     }
-    char *none =
-        TEXT_FORMAT("no response from any broker at %s; a slow network or login needs a longer "
-                    "--timeout, and a node that cannot finish starting logs what to do",
-                    options->target.bootstrap);
-    snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
-             TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error));
+    char *none = TEXT_FORMAT(
+        "no response from any broker at %s; a slow network or login needs a longer --timeout",
+        options->target.bootstrap);
+    snprintf(
+        why, ONCE_ERROR_BYTES, "gave up after %g s: %s%s", (double)options->timeout_ms / 1000.0,
+        TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error),
+        options->check ? ". If the nodes cannot start, their logs say why; " LOST_METADATA_ADVICE
+                       : "");
 }
 
 /* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it

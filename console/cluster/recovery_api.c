@@ -36,6 +36,8 @@ void recovery_explain_failure(int16_t api_key, const struct client_result *resul
     const char *remedy =
         api_key == WIRE_LIST_BLOCKED_PRINCIPALS
             ? "; Apache Kafka and Barnabas 0.9.0 cannot block users; use `acl deny`"
+        : api_key == WIRE_LIST_ADOPTABLE
+            ? "; Apache Kafka and Barnabas 0.10.0 cannot adopt topics; upgrade that broker"
             : "; " BACKUP_UNSUPPORTED_TEXT;
     err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }

@@ -3,6 +3,7 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
+#include "console/model/advice.h"
 #include "console/model/broker_advice.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
@@ -352,8 +353,10 @@ static void add_broker_causes(struct diagnosis *d)
 static void add_quorum_cause(struct diagnosis *d)
 {
     struct model_voters n = model_count_voters(d->m);
-    struct model_cause *c = add_cause(d, MODEL_REASON_NO_QUORUM, MODEL_HEALTH_CRITICAL,
-                                      "start or reconnect a majority of the controllers");
+    struct model_cause *c =
+        add_cause(d, MODEL_REASON_NO_QUORUM, MODEL_HEALTH_CRITICAL,
+                  "start or reconnect a majority of the controllers; if their disks are lost, see "
+                  "\"Recovering from a lost quorum\" in operations.md; " LOST_METADATA_ADVICE);
     text_add(c->what, "no controller");
     if (n.unreachable > 0) {
         text_add(c->symptoms, "%d of %d voters unreachable, ", n.unreachable, n.all);

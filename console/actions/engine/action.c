@@ -97,6 +97,17 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
     }
 }
 
+static void await_query(const struct action *a, struct action_plan *plan, const struct model *m)
+{
+    text_add(plan->title, "Preparing the change");
+    PLAN_WAIT(plan, "Waiting for the %s's current state.",
+              a->spec.ops->rest_service != NULL ? "server" : "cluster");
+    const char *progress = action_query_progress(a, m->taken_ms);
+    if (progress[0] != '\0') {
+        PLAN_DETAIL(plan, "progress", "%s", progress);
+    }
+}
+
 /* Computes the changes that the action would make to cluster state `m` and stores them in `plan`.
  * Returns false, with an error in `text`, if the action does not apply to this cluster. */
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
@@ -123,9 +134,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
     }
     if (a->spec.ops->query != NULL && a->query == NULL) {
-        text_add(plan->title, "Preparing the change");
-        PLAN_WAIT(plan, "Waiting for the %s's current state.",
-                  a->spec.ops->rest_service != NULL ? "server" : "cluster");
+        await_query(a, plan, m);
         return true;
     }
     if (a->query != NULL && a->query->error.text[0] != '\0') {

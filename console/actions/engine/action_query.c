@@ -25,6 +25,13 @@ void action_query_free(struct action_query *q)
     mem_free(q);
 }
 
+const char *action_query_progress(const struct action *a, int64_t now_ms)
+{
+    enum { QUIET_MS = 1000 };
+    const struct action_query *q = a->running_query;
+    return q != NULL && now_ms - q->started_ms >= QUIET_MS ? q->progress : "";
+}
+
 void action_query_release(struct action_query *q)
 {
     struct action *a = q->action;

@@ -14,6 +14,7 @@ struct action_query {
     void *data;
     struct err_text error; /* Set by a transport error or by the kind; empty on success. */
     bool is_optional; /* Set by the kind: an error leaves `data` as it is, and is not reported. */
+    char progress[TEXT_MAX]; /* Set by a kind whose query can take long; otherwise empty. */
     /* The remaining fields belong to the engine. */
     struct action *action; /* NULL once the action has been closed. */
     struct admin_client *client;
@@ -38,6 +39,9 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
  * caller keeps *slot, and releases it with action_query_free() after it has freed `client`. */
 void action_query_advance(struct action_query **slot, struct action *a, struct admin_client *client,
                           int64_t now_ms);
+/* Returns the progress of a query that has been running for a second, or else "". The query owns
+ * the text. */
+const char *action_query_progress(const struct action *a, int64_t now_ms);
 /* Ends one of the `pending` requests. The last one hands the query to its action. */
 void action_query_release(struct action_query *q);
 void action_query_free(struct action_query *q); /* Accepts NULL. */

@@ -139,6 +139,14 @@ static void read_outcomes(struct action_query *q, const struct inspect_stray_res
     }
 }
 
+static void update_progress(struct action_query *q)
+{
+    const struct stray_survey *s = q->data;
+    ASSERT(s->inspected_count <= s->due_count);
+    text_format(q->progress, "%d of %d strays %s", s->inspected_count, s->due_count,
+                s->transactions.count > 0 ? "searched for transaction outcomes" : "inspected");
+}
+
 static action_query_read_fn read_inspection;
 
 /* Returns false if the broker has no further copy to inspect. */
@@ -164,6 +172,9 @@ static void inspect_due_copies(struct action_query *q)
 {
     struct stray_survey *s = q->data;
     ASSERT(s->busy_brokers == 0);
+    s->due_count = ARRAY_SUM(int, copy, s->copies.items, s->copies.count, copy->is_due);
+    s->inspected_count = 0;
+    update_progress(q);
     FOR_EACH_MUTABLE(broker, s->brokers.items, s->brokers.count) {
         broker->position = 0;
         s->busy_brokers += inspect_next(q, broker);
@@ -180,6 +191,8 @@ static void read_inspection(struct action_query *q, const void *response, void *
         err_wrap(&q->error, "broker %d", (int)broker->id);
         return;
     }
+    s->inspected_count++;
+    update_progress(q);
     bool reads_outcomes = s->transactions.count > 0;
     if (reads_outcomes) {
         read_outcomes(q, log);

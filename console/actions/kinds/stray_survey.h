@@ -79,6 +79,8 @@ struct stray_survey {
     struct inspect_stray_response *logs;
     struct inspect_stray_request request;
     int busy_brokers;
+    int due_count; /* These two count the copies of the current step. */
+    int inspected_count;
 };
 
 /* An action_ops.query for a spec whose data is a struct stray_names. */
