@@ -97,7 +97,7 @@ void api_inspect_stray(struct request *request)
         api_respond_error(request, KAFKA_INVALID_REQUEST,
                           "the open transactions are too many or not sorted; adopt fewer topics");
     } else {
-        request->state = inspect_stray_start(dir, item->path, body, on_inspected, request);
+        request->state = inspect_stray_start(dir, item, body, on_inspected, request);
         request->cancel = cancel_inspection;
     }
 }

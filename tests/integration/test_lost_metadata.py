@@ -209,6 +209,7 @@ def test_three_nodes_recover_by_following_the_advice(writer):
     for expected in ('the ACLs are lost', 'nothing expires or is compacted', 'orders-0 abort transaction open', 'no outcome was recorded',
                      'single-0 commit transaction late1', 'single-0 commit transaction late2', 'single-0 abort transaction late-abort'):
         assert expected in preview
+    assert 'damage' not in preview
     assert cluster.partitions('orders') == {}
     run(first, *adopt)
 
@@ -430,3 +431,18 @@ def test_a_slow_inspection_shows_progress_and_outlasts_the_timeout():
         time.sleep(60)  # The command's timeout is 55 s.
         control.unlink()
         assert '2 of 2 partitions online' in command.stdout.read()
+
+
+@pytest.mark.slow
+def test_a_stray_that_ends_below_its_recovery_point_is_damaged():
+    node = Broker(*SETTINGS).start()
+    client = connect(node)
+    run(node, 'topic', 'create', 'orders', '1', '1')
+    Transaction(client, 'cut', ['orders'], 1).end(True)
+    node.stop()
+    for topic in 'orders', '__transaction_state':
+        segment, = Path(node.data).glob(topic + '-*/*.log')
+        os.truncate(segment, len(next(split_batches(segment.read_bytes()))))
+    recreate(node)
+    preview = refusal(node, 'topic', 'adopt', '*')
+    assert 'end offset 1, and damage' in preview and 'The old __transaction_state is damaged' in preview

@@ -1,12 +1,14 @@
 /* Happy path: the last index entry leads to the end of the log, and the newest producer snapshot to
  * the open transactions, so little is read. Only a transaction log is read in full.
  *
- * Failure modes: a torn write at the end is ignored. Other damage is skipped and reported. */
+ * Failure modes: a torn write beyond the recovery point is ignored. Other damage is skipped and
+ * reported. */
 #include "broker/log/read/inspect_stray.h"
 
 #include "broker/log/format/index_file.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/set_aside/set_aside.h"
 #include "common/wire/record_iterator.h"
 #include "common/wire/adoption.h"
 #include "common/wire/messages/transaction_log_key.h"
@@ -19,6 +21,7 @@ struct stray_inspection {
     struct task task;
     struct arena arena;
     const char *path;
+    int64_t recovery_point; /* The records below this offset were durable; -1 if unknown. */
     struct inspect_stray_request request;
     struct inspect_stray_response *response;
     struct offset_list segments;
@@ -189,6 +192,7 @@ static enum err inspect(struct stray_inspection *self, struct env_fs *fs)
         segment_list_offsets(fs, self->path, SEGMENT_RECORDS, &self->segments, &self->task.text));
     if (self->request.transactions.count > 0) {
         FOR_EACH_ITEM(base_offset, self->segments) {
+            self->response->end_offset = *base_offset;
             RETURN_IF_ERROR(read_segment(self, fs, *base_offset, false));
         }
     } else if (self->segments.count > 0) {
@@ -196,6 +200,7 @@ static enum err inspect(struct stray_inspection *self, struct env_fs *fs)
         RETURN_IF_ERROR(read_producers(self, fs));
         report_producers(self);
     }
+    self->response->is_damaged |= self->response->end_offset < self->recovery_point;
     return ERR_NONE;
 }
 
@@ -229,13 +234,15 @@ static void inspection_release(struct task *task)
     arena_free(&self->arena);
 }
 
-struct stray_inspection *inspect_stray_start(struct log_dir *dir, const char *path,
+struct stray_inspection *inspect_stray_start(struct log_dir *dir,
+                                             const struct set_aside_item *stray,
                                              const struct inspect_stray_request *request,
                                              inspect_stray_fn *done, void *ctx)
 {
     static const struct task_ops ops = {inspection_run, inspection_finished, inspection_release};
     struct stray_inspection *self = task_new(sizeof *self, dir, NULL, &ops);
-    self->path = arena_strdup(&self->arena, path);
+    self->path = arena_strdup(&self->arena, stray->path);
+    self->recovery_point = stray->recovery_point;
     self->done = done;
     self->ctx = ctx;
     wire_value_copy(wire_value_of(&wire_inspect_stray_request, 0, &self->request),
