@@ -510,8 +510,8 @@ struct env_fs_ops {
     enum err (*lock)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*space)(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
-    uint64_t (*volume_id)(const char *path); /* NULL if there is only one file system. */
-    const struct env_http_ops *http;         /* See http.h. NULL if HTTP is not available. */
+    uint64_t (*volume_id)(struct env_fs *fs, const char *path); /* NULL with one file system. */
+    const struct env_http_ops *http; /* See http.h. NULL if HTTP is not available. */
 };
 
 struct env_fs {

@@ -147,7 +147,7 @@ enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
 
 uint64_t env_fs_volume_id(struct env_fs *fs, const char *path)
 {
-    return fs->ops->volume_id != NULL ? fs->ops->volume_id(path) : 0;
+    return fs->ops->volume_id != NULL ? fs->ops->volume_id(fs, path) : 0;
 }
 
 enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,

@@ -563,7 +563,7 @@ static enum err fs_space(UNUSED struct env_fs *fs, const char *path, int64_t *fr
     return ERR_NONE;
 }
 
-static uint64_t fs_volume_id(const char *path)
+static uint64_t fs_volume_id(UNUSED struct env_fs *fs, const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0 ? st.st_dev : 0;

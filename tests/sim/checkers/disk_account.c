@@ -30,7 +30,7 @@ void disk_account_check_refusals(struct server *server)
         return;
     }
     const struct broker *broker = server->broker;
-    /* A simulated node has one volume. */
+    /* A simulated node's volumes share their space. */
     if (!ARRAY_ANY(dir, broker->dirs, broker->dir_count,
                    !log_dir_failed(*dir) && has_reclaimable(*dir))) {
         state->protected_dirs = 0;
@@ -100,14 +100,14 @@ static void add_file(void *ctx, const char *path, UNUSED const uint8_t *data, si
     }
 }
 
-static bool matches_disk(const struct server *server, struct err_text *text)
+static bool matches_disk(const struct server *server, struct log_dir *checked,
+                         struct err_text *text)
 {
     struct file_sizes files = {0};
-    struct disk_account account = {0};
+    struct disk_account account = dir_account_of(checked);
     FOR_EACH(dir, server->broker->dirs, server->broker->all_dir_count) {
-        if (!log_dir_failed(*dir)) {
+        if (!log_dir_failed(*dir) && (*dir)->set_aside.volume_id == checked->set_aside.volume_id) {
             sim_disk_walk(server->node, log_dir_path(*dir), add_file, &files);
-            account = dir_account_of(*dir);
         }
     }
     const struct {
@@ -135,7 +135,8 @@ bool disk_accounts_match(struct simulation *run, struct err_text *text)
     FOR_EACH_MUTABLE(server, run->servers, run->server_count) {
         if (is_running_broker(server) &&
             server->account.matched_incarnation != server->incarnation) {
-            bool matches = matches_disk(server, text);
+            bool matches = ARRAY_ALL(dir, server->broker->dirs, server->broker->all_dir_count,
+                                     log_dir_failed(*dir) || matches_disk(server, *dir, text));
             server->account.matched_incarnation = matches ? server->incarnation : 0;
             all_match &= matches;
         }

@@ -144,6 +144,9 @@ uint64_t sim_disk_failed(const struct sim_node *node);
  * disk, creating and renaming fail too. */
 void sim_disk_limit(struct sim_node *node, int64_t total_bytes);
 int64_t sim_disk_used(const struct sim_node *node);
+/* Gives a directory its own volume id. It still shares the capacity, as in a ZFS pool. `path` must
+ * be static. */
+void sim_disk_set_subvolume(struct sim_node *node, const char *path);
 /* Returns the number of operations that failed because the disk was full. */
 uint64_t sim_disk_enospc_count(const struct sim_node *node);
 /* Delays new file operations until for_us from now. */

@@ -434,6 +434,11 @@ void sim_disk_limit(struct sim_node *node, int64_t total_bytes)
     node->disk.total_bytes = total_bytes;
 }
 
+void sim_disk_set_subvolume(struct sim_node *node, const char *path)
+{
+    node->disk.subvolume = path;
+}
+
 int64_t sim_disk_used(const struct sim_node *node)
 {
     return node->disk.used_bytes;

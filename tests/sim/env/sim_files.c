@@ -571,6 +571,12 @@ static struct running_job *running_job(struct env_fs *fs)
     return &task_of(fs)->progress;
 }
 
+static uint64_t fs_volume_id(struct env_fs *fs, const char *path)
+{
+    const char *subvolume = disk_of(fs)->subvolume;
+    return subvolume != NULL && strcmp(path, subvolume) == 0;
+}
+
 const struct env_fs_ops sim_fs_ops = {
     .running_job = running_job,
     .open = fs_open,
@@ -592,4 +598,5 @@ const struct env_fs_ops sim_fs_ops = {
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,
+    .volume_id = fs_volume_id,
 };

@@ -136,6 +136,7 @@ struct sim_disk {
     uint64_t refused_ops;
     uint64_t segment_reads;
     int open_files; /* Files open in the running process. */
+    const char *subvolume;
     int64_t used_bytes;
     int64_t total_bytes;
     int64_t stalled_until_us;
