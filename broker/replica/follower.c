@@ -468,14 +468,14 @@ static void update_catch_up(struct replica *replica, int32_t received)
 }
 
 /* Returns true if the follower copies for a reassignment or a restore. A restore can end without a
- * follower that lacks space, so that follower keeps waiting unless producers need it. */
+ * follower that lacks space, so that follower keeps waiting unless producers need it. A replica
+ * that loses its log later is an ordinary follower. */
 static bool is_copying(const struct replica *replica, enum disk_work *work)
 {
     const struct image *image = replica->manager->image;
-    const struct uuid *topic_id = &replica->key.topic_id;
     int32_t id = replica->manager->config.broker_id;
     *work = DISK_WORK_RESTORE;
-    if (restores_is_pending(image, topic_id)) {
+    if (restores_is_pending(image, &replica->key.topic_id)) {
         return true;
     }
     const struct image_partition *partition =
@@ -487,10 +487,7 @@ static bool is_copying(const struct replica *replica, enum disk_work *work)
         *work = DISK_WORK_REASSIGNMENT;
         return true;
     }
-    LOCAL_ARENA(arena);
-    return partition->isr.count >= replica_min_isr(replica) &&
-           log_assigned_end(replica->log) <
-               restores_get_partition(image, topic_id, replica->key.partition, &arena).end_offset;
+    return replica->lacks_restored_records && partition->isr.count >= replica_min_isr(replica);
 }
 
 /* Updates the follower's claim on its disk. Returns false if the records must not be appended. */
@@ -499,10 +496,13 @@ static bool claim_space(struct replica *replica, const struct fetch_response_par
     struct disk_claim *claim = &replica->following->space;
     enum disk_work work;
     if (!is_copying(replica, &work)) {
+        replica->lacks_restored_records = false;
         dir_account_release(claim);
     } else if (part->records.size > 0) {
-        return dir_account_claim(claim, replica->dir, work, part->records.size,
-                                 part->remaining_bytes);
+        bool fits =
+            dir_account_claim(claim, replica->dir, work, part->records.size, part->remaining_bytes);
+        replica->lacks_restored_records = work == DISK_WORK_RESTORE && claim->bytes > 0;
+        return fits;
     } else if (part->error_code != KAFKA_NONE && work == DISK_WORK_RESTORE) {
         /* The leader serves no records until it has downloaded all of them. */
         (void)dir_account_claim(claim, replica->dir, work, 0,

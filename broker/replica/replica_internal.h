@@ -148,8 +148,9 @@ struct replica {
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
-    bool is_loading;        /* A restore fills the log, and the replica leads afterwards. */
-    uint8_t store_recovery; /* enum store_recovery_state */
+    bool is_loading;             /* A restore fills the log, and the replica leads afterwards. */
+    bool lacks_restored_records; /* The follower has not finished its copy for a restore. */
+    uint8_t store_recovery;      /* enum store_recovery_state */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
      * clients or report that the partition has no leader. */
     int64_t redirect_after_ms;

@@ -218,12 +218,12 @@ class FullDiskInCluster(Disk, unittest.TestCase):
             await_isr(2)
         self.assertEqual(leader.log().count('broker 2 has a full disk'), 2)
 
-        # A move that does not fit waits, and leaves the replica where it is.
+        # A move that does not fit is abandoned before it fills the destination.
         os.unlink(self.filler)
         wait_for('the removal of the old files', lambda: not any(name.endswith('-delete') for name in os.listdir(self.data)))
-        self.fill(leave=10 << 20)
+        self.fill(leave=8 << 20)
         wait_for('an accepted move', lambda: admin.move_replica('n', partition, self.data) == 0)
-        follower.wait_log('waits for disk space')
+        follower.wait_log('cannot move from')
         produce()
         segments = []
         for broker in servers.brokers:

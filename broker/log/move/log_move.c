@@ -137,6 +137,12 @@ static enum err check_interrupted(const struct log_move *move, struct err_text *
         err_set(text, "%s is %s", destination->path, destination->failed ? "offline" : "full");
         return destination->failed ? ERR_IO : ERR_NO_SPACE;
     }
+    /* A move does not wait for space, because it suspends compaction and some repairs. */
+    if (move->space.is_waiting && move->phase == MOVE_COPYING) {
+        return ERR_FAIL(text, ERR_NO_SPACE,
+                        "%s lacks space for %lld more bytes; free some, and request the move again",
+                        destination->path, (long long)move->space.bytes);
+    }
     return ERR_NONE;
 }
 
@@ -222,23 +228,16 @@ static void submit(struct log_move *move, move_job *run, void (*succeeded)(struc
                 move->phase == MOVE_CREATING ? move->destination->bulk_queue : move->queue);
 }
 
-/* Updates the destination's account. Returns true if the rest of the log fits there. */
-static bool claim_space(struct log_move *move)
+/* Updates the destination's account, and claims the space for the rest of the log. */
+static void claim_space(struct log_move *move)
 {
     struct log_dir *dir = move->destination;
     int64_t added_bytes = log_move_copied_bytes(move) - move->counted_bytes;
     move->counted_bytes += added_bytes;
     dir->account.future_bytes += added_bytes;
     volume_charge(dir, added_bytes);
-    bool was_waiting = move->space.is_waiting;
-    bool fits = dir_account_claim(&move->space, dir, DISK_WORK_MOVE, 0,
-                                  move->log->bytes - move->counted_bytes);
-    if (!fits && !was_waiting) {
-        env_warn(dir->env,
-                 "%s: the move to %s waits for disk space; free some there, or cancel the move",
-                 move->log->name, dir->path);
-    }
-    return fits;
+    (void)dir_account_claim(&move->space, dir, DISK_WORK_MOVE, 0,
+                            move->log->bytes - move->counted_bytes);
 }
 
 /* Unlike an append, a copy cannot repeat a failed write, so it reclaims the space beforehand. Each
@@ -260,7 +259,7 @@ static bool awaits_reclaim(const struct log_move *move)
 
 static void on_created(struct log_move *move)
 {
-    (void)claim_space(move);
+    claim_space(move);
     move->phase = MOVE_COPYING;
     move->events->copied(move->ctx, 0);
 }
@@ -284,7 +283,7 @@ static void on_segment_copied(struct log_move *move)
     int64_t bytes = files->segment.bytes - files->copies[move->copy_index].bytes;
     files->copies[move->copy_index] = files->segment;
     move->caught_up = !files->segment_flushed && files->segment.bytes == files->segment_bytes;
-    (void)claim_space(move);
+    claim_space(move);
     move->events->copied(move->ctx, bytes);
 }
 
@@ -527,11 +526,12 @@ bool log_move_continue(struct log_move *move, int64_t max_bytes)
     if (move->busy || move->phase != MOVE_COPYING) {
         return move->phase != MOVE_CREATING;
     }
+    claim_space(move);
     if (check_interrupted(move, &text) != ERR_NONE) {
         env_post(log->dir->env, &move->wake);
         return false;
     }
-    if (!claim_space(move) || awaits_reclaim(move)) {
+    if (awaits_reclaim(move)) {
         return false;
     }
     if (move->copy_claim.access == ACCESS_NONE) {
