@@ -322,7 +322,7 @@ static bool admit_restore(const struct placer *placer, struct err_text *text)
             text, false,
             "not enough free disk space: broker %" PRId32
             " needs %.0f MiB and can spare %.0f MiB, at most %.0f MiB on one disk. A restore does "
-            "not displace held topics; purge them, add disks, or restore fewer replicas",
+            "not displace held topics; purge them, free other space, or add disks",
             full->id, full->placed_bytes / (1 << 20), full->spare_bytes / (1 << 20),
             MIN(full->largest_bytes, full->spare_bytes) / (1 << 20));
     }

@@ -1,5 +1,7 @@
 #include "console/model/dir_contents.h"
 
+#include <math.h>
+
 DEFINE_ORDER(by_name, struct model_dir_replica, strcmp(a->topic, b->topic),
              COMPARE(a->partition, b->partition));
 
@@ -78,6 +80,19 @@ struct disk_account model_broker_account(const struct model_broker *b)
             sum.reserved_bytes = model_sum(sum.reserved_bytes, a->reserved_bytes);
             sum.promised_bytes = model_sum(sum.promised_bytes, a->promised_bytes);
             sum.reassigned_bytes = model_sum(sum.reassigned_bytes, a->reassigned_bytes);
+        }
+    }
+    return sum;
+}
+
+double model_broker_restore_bytes(const struct model_broker *b)
+{
+    double sum = b->dir_count == 0 ? HUGE_VAL : 0;
+    for (int i = 0; i < b->dir_count; i++) {
+        struct disk_account account = model_dir_account(&b->dirs[i]);
+        if (!ARRAY_ANY(other, b->dirs, i, shares_disk(other, &b->dirs[i]))) {
+            sum +=
+                MAX(disk_account_spare_bytes(&account, DISK_WORK_RESTORE, DISK_START_PERCENT), 0);
         }
     }
     return sum;

@@ -22,6 +22,8 @@ const struct model_dir *model_find_dir(const struct model_broker *b, const char 
 struct disk_account model_dir_account(const struct model_dir *d);
 /* Returns the sum of the broker's disks, with the fields that decide what fits. */
 struct disk_account model_broker_account(const struct model_broker *b);
+/* Returns the most that a restore can write to the broker's disks, or HUGE_VAL if it is unknown. */
+double model_broker_restore_bytes(const struct model_broker *b);
 /* Sets the broker's total and usable bytes from its directories, counting each disk once. */
 void model_broker_sum_disks(struct model_broker *b);
 /* Returns the space for more moves to `d`. `planned_bytes` is as in model_emptiest_dir(). */

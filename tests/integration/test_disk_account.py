@@ -115,6 +115,35 @@ def test_a_restore_displaces_neither_producers_nor_held_topics(start):
     cluster.assert_never_full()
 
 
+def test_a_restore_of_several_topics_must_fit_as_a_whole(start):
+    cluster = start(1)
+    for topic in 'a', 'b':
+        cluster.create(topic, [1], configs=[TARGET])
+        cluster.write(topic, 10)
+        cluster.until('the backup', lambda: any(row['end_offset'] == 40 for row in cluster.rows('backup list ' + topic)))
+        cluster.run('topic delete %s --confirm %s' % (topic, topic))
+    cluster.leave_free(1, 34)
+    cluster.run('backup restore a --no-groups --dry-run')
+    for option in ' --dry-run', '':
+        assert 'need 20 MiB' in cluster.run("backup restore a b --no-groups" + option, status=1)
+    assert cluster.state('a')[1] == cluster.state('b')[1] == []
+
+
+@pytest.mark.long
+def test_held_topics_yield_to_a_follower_of_a_restored_topic(start):
+    cluster = start(2, 'rlmm.config.remote.log.metadata.topic.replication.factor=2')
+    cluster.back_up_orders([1, 2], 10)
+    cluster.run(REHEARSAL + 'copy min.insync.replicas=1')
+    cluster.write_and_delete('scratch', [2], 20)
+    node = cluster.broker(2)
+    node.stop()
+    shutil.rmtree(node.data + '/copy-0')
+    node.disk.fill(18 * MIB)
+    node.start()
+    cluster.until('the copy', lambda: cluster.disk(2)['live_bytes'] >= 20 * MIB, 30)
+    cluster.wait_in_sync('copy', 1)
+
+
 def test_held_topics_yield_to_a_rebuild(start):
     cluster = start(3, 'self.healing.rebuild.delay.ms=500')
     cluster.create('orders', [1, 2])
@@ -159,7 +188,7 @@ def test_moves_and_new_partitions_avoid_a_full_broker(start):
     assert cluster.disk(2)['waiting_bytes'] == cluster.disk(2)['promised_bytes'] == 0
 
 
-def test_a_move_between_directories_waits_and_reclaims(start):
+def test_a_move_between_directories_reclaims_only_if_it_fits(start):
     second = SmallDisk(100 * MIB)
     cluster = start(1)
     node = cluster.broker(1)
@@ -176,9 +205,10 @@ def test_a_move_between_directories_waits_and_reclaims(start):
         assert cluster.rows('broker list')[0]['disk_total_bytes'] == 200 * MIB
         assert 'too little free space' in cluster.run('partition move-dir orders-0 1 ' + node.data, status=1)
         assert conn.move_replica('orders', 0, node.data) == 0
-    cluster.until('the move waits', lambda: cluster.disk(1)['waiting_bytes'] >= 55 * MIB)
+    node.wait_log('request the move again')
     assert cluster.disk(1)['reclaimable_bytes'] >= 40 * MIB
     node.disk.free()
+    cluster.until('the move', lambda: cluster.attempt('partition move-dir orders-0 1 ' + node.data).returncode == 0)
     node.wait_log('orders-0: moved from')
     cluster.assert_never_full()
 

@@ -493,6 +493,7 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 ACTION_KIND(action_backup_restore) = {
     FOLLOWED,
     .name = "backup-restore",
+    .needs.parts = 1u << MODEL_LOG_DIRS,
     .query = query_catalog,
     .reads_store = true,
     .plan = plan_restore,

@@ -3,6 +3,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/config_list.h"
+#include "console/model/dir_contents.h"
 
 static void add_effect(struct action_plan *plan, const char *text)
 {
@@ -74,6 +75,11 @@ void restore_effects_add_topic(struct restore_effects *effects, struct action_pl
         kept_bytes = model_sum(kept_bytes, MAX(p->is.size_bytes, expired_bytes) - expired_bytes);
         if (p->problems.count > 0) {
             action_leave_out(plan, name, p->is.partition, "the records that --on-gap skips");
+        } else if (t->transfer == BACKUP_TRANSFER_DOWNLOAD || !t->is.is_tiered) {
+            double bytes = (double)MAX(p->is.size_bytes, 0);
+            effects->downloaded_bytes += bytes;
+            effects->replicated_bytes +=
+                bytes * MIN(t->is.replication_factor, effects->model->broker_count);
         }
     }
     effects->expired_offsets = model_sum(effects->expired_offsets, expired_offsets);
@@ -89,6 +95,24 @@ void restore_effects_add_topic(struct restore_effects *effects, struct action_pl
                                      TEXT_COUNT(expired_offsets), text_plural(expired_offsets)));
     }
     effects->widened_topic_count += add_gains(effects, plan, t, name);
+}
+
+/* The controller sees one topic at a time, so only the console can refuse their sum in advance. */
+static void check_disk_space(const struct restore_effects *effects, struct action_plan *plan)
+{
+    double spare_bytes = 0;
+    FOR_EACH(b, effects->model->brokers, effects->model->broker_count) {
+        /* A broker takes at most one replica of each partition. */
+        spare_bytes += MIN(model_broker_restore_bytes(b), effects->downloaded_bytes);
+    }
+    if (effects->replicated_bytes > spare_bytes) {
+        plan->possible = false;
+        text_format(
+            plan->notice,
+            "Cannot restore: not enough free disk space. The replicas need %.0f MiB, and the "
+            "brokers can take %.0f MiB. Select fewer topics, purge held topics, or add disks.",
+            effects->replicated_bytes / (1 << 20), spare_bytes / (1 << 20));
+    }
 }
 
 void restore_effects_review(const struct restore_effects *effects, struct action_plan *plan)
@@ -121,6 +145,7 @@ void restore_effects_review(const struct restore_effects *effects, struct action
         PLAN_NOTE(plan, "More principals than in the source get access to %d topic%s; see above.",
                   effects->widened_topic_count, text_plural(effects->widened_topic_count));
     }
+    check_disk_space(effects, plan);
     if (effects->expired_offsets > 0 && !c->options.allows_expiry) {
         plan->possible = false;
         text_format(plan->notice,

@@ -18,11 +18,14 @@ struct restore_effects {
     int64_t expired_bytes;
     int64_t copied_bytes;
     int64_t borrowed_bytes;
+    double downloaded_bytes;
+    double replicated_bytes; /* The same, with all replicas. */
     int widened_topic_count;
 };
 
 /* Adds rows to the plan, whose last row must be one of `t`. */
 void restore_effects_add_topic(struct restore_effects *effects, struct action_plan *plan,
                                const struct catalog_topic *t);
-/* Adds the totals to the plan. Makes it impossible if records would expire without permission. */
+/* Adds the totals to the plan. Makes it impossible if records would expire without permission, or
+ * if the topics do not fit on the disks. */
 void restore_effects_review(const struct restore_effects *effects, struct action_plan *plan);
