@@ -78,7 +78,8 @@ struct model_cause model_goal_cause(const struct model_goal *g)
         text_add(c.remedy, "%s", g->obstacles->remedy);
     } else if (g->state == HEALING_GOAL_DONE && g->trigger == HEALING_DRAIN) {
         text_add(c.remedy,
-                 "broker %d can be switched off; to use it again: barnabas broker fill %d",
+                 "before you switch it off, check for held topics: barnabas broker drain %d "
+                 "--dry-run; to use it again: barnabas broker fill %d",
                  (int)g->broker, (int)g->broker);
     } else if (g->state == HEALING_GOAL_RUNNING) {
         model_goal_progress(g, c.symptoms);

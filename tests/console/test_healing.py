@@ -62,7 +62,7 @@ class Healing(IncidentTest):
         self.change('change', 'undo', pause)
         self.assertIn('can be switched off', drain.communicate(timeout=120)[0])
         self.assertEqual(drain.returncode, 0)
-        self.terminal.expect('broker 4 can be switched off', 60)
+        self.terminal.expect('check for held topics', 60)
         self.change('change', 'undo', change)
         self.cluster.until('the old assignment', lambda: self.assignment() == before)
         self.assertEqual(self.drains(), [])

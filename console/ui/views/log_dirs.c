@@ -100,7 +100,7 @@ static void state_value(const struct row *row, struct cell *c)
     }
     bool damaged = count_damaged(d) > 0;
     if (!full && !damaged && model_reason_of_dir(MODEL_REASON_SPACE_WAIT, d)) {
-        cell_styled(c, STYLE_WARNING, "copy waits for space");
+        cell_styled(c, STYLE_WARNING, "no space for a copy");
         return;
     }
     cell_text(c, d->error != NULL ? d->error
