@@ -1,6 +1,7 @@
 /* The private APIs that describe, read and purge this broker's set-aside items. Their schemas give
  * the rules. A request's names are only looked up in the list of items, and never become a path. */
 #include "broker/api/handlers.h"
+#include "broker/log/dir/delayed_delete.h"
 #include "broker/log/set_aside/item_reader.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_set_aside.h"
@@ -17,6 +18,7 @@ struct entry {
     int64_t bytes;
     const struct log_dir *dir;
     const struct set_aside_item *item;
+    const struct deleted_files *deleted; /* Set instead of `item`. */
 };
 
 DEFINE_ORDER(compare_entries, struct entry, strcmp(a->key, b->key), COMPARE(a->rank, b->rank));
@@ -28,7 +30,9 @@ struct page {
     size_t count;
     size_t capacity;
     size_t limit;
-    bool has_more; /* If so, nothing after entries[limit - 1] belongs on this page. */
+    bool has_more;     /* If so, nothing after entries[limit - 1] belongs on this page. */
+    const char *topic; /* The last one whose access was checked, and the result. */
+    bool is_selected;
 };
 
 static void append_entry(struct page *page, struct entry entry)
@@ -54,34 +58,44 @@ static void trim_page(struct page *page)
     page->count = MIN(page->count, page->limit);
 }
 
+static void offer_entry(const struct request *request, struct page *page, const char *topic,
+                        struct entry entry)
+{
+    const struct describe_set_aside_request *body = request->body;
+    if (compare_entries(&entry, &page->after) <= 0 ||
+        (page->has_more && compare_entries(&entry, &page->entries[page->limit - 1]) > 0)) {
+        return;
+    }
+    if (page->topic == NULL || !str_equal(page->topic, topic)) {
+        page->topic = topic;
+        page->is_selected =
+            (body->topic.size == 0 || wire_str_is(body->topic, topic)) &&
+            (topic[0] == '\0' || api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic)));
+    }
+    if (page->is_selected) {
+        append_entry(page, entry);
+    }
+    if (page->count == 2 * page->limit) {
+        trim_page(page);
+    }
+}
+
 static void select_entries(const struct request *request, const struct log_dir *dir,
                            struct page *page)
 {
     const struct describe_set_aside_request *body = request->body;
-    const char *topic = NULL;
-    bool is_selected = false;
     FOR_EACH_SET_ASIDE(item, dir) {
-        struct entry entry = {item->path, FIRST_RANK, 1, MAX(item->bytes, 0), dir, item};
+        struct entry entry = {item->path, FIRST_RANK, 1, MAX(item->bytes, 0), dir, item, NULL};
         if (body->totals_only) {
             entry.key = item->topic;
             entry.rank = (char)(FIRST_RANK + item->kind * SET_ASIDE_STATES + item->state);
         }
-        if (compare_entries(&entry, &page->after) <= 0 ||
-            (page->has_more && compare_entries(&entry, &page->entries[page->limit - 1]) > 0)) {
-            continue;
-        }
-        if (topic == NULL || !str_equal(topic, item->topic)) {
-            topic = item->topic;
-            is_selected = (body->topic.size == 0 || wire_str_is(body->topic, topic)) &&
-                          (topic[0] == '\0' ||
-                           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic)));
-        }
-        if (is_selected) {
-            append_entry(page, entry);
-        }
-        if (page->count == 2 * page->limit) {
-            trim_page(page);
-        }
+        offer_entry(request, page, item->topic, entry);
+    }
+    const struct deleted_files *files = NULL;
+    while (!body->totals_only && (files = delayed_delete_next(dir, files)) != NULL) {
+        offer_entry(request, page, files->topic,
+                    (struct entry){files->path, FIRST_RANK, 1, files->bytes, dir, NULL, files});
     }
 }
 
@@ -95,6 +109,16 @@ static void describe_entry(struct request *request, const struct entry *entry,
 {
     const struct describe_set_aside_request *body = request->body;
     const struct set_aside_item *item = entry->item;
+    const struct deleted_files *files = entry->deleted;
+    if (files != NULL) {
+        *API_APPEND(request, response->deleted_files) =
+            (struct describe_set_aside_response_deleted_file){.topic =
+                                                                  copy_text(request, files->topic),
+                                                              .topic_id = files->topic_id,
+                                                              .partition = files->partition,
+                                                              .size_bytes = entry->bytes};
+        return;
+    }
     if (body->totals_only) {
         *API_APPEND(request, response->totals) =
             (struct describe_set_aside_response_total){.topic = copy_text(request, item->topic),

@@ -80,11 +80,15 @@ void policy_usage_measure(struct model *draft)
     bool is_complete = true;
     ITEMS_RESERVE(
         &arena, all,
-        ARRAY_SUM(int, b, draft->brokers, draft->broker_count, set_aside_report_of(b)->item_count));
+        ARRAY_SUM(int, b, draft->brokers, draft->broker_count,
+                  set_aside_report_of(b)->item_count + set_aside_report_of(b)->deleted_count));
     FOR_EACH(b, draft->brokers, draft->broker_count) {
         is_complete &= set_aside_report_gap(draft, b) == NULL;
         FOR_EACH(item, set_aside_report_of(b)->items, set_aside_report_of(b)->item_count) {
             all.items[all.count++] = *item;
+        }
+        FOR_EACH(file, set_aside_report_of(b)->deleted, set_aside_report_of(b)->deleted_count) {
+            all.items[all.count++] = *file;
         }
     }
     ARRAY_SORT(all.items, all.count, by_replica);

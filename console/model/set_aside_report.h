@@ -35,6 +35,8 @@ struct set_aside_report {
     struct set_aside_tally kept;   /* The other strays, and discarded records. */
     struct set_aside_entry *items; /* Only while the scope has MODEL_SET_ASIDE. */
     int item_count;
+    struct set_aside_entry *deleted; /* Files that wait for a long file.delete.delay.ms. */
+    int deleted_count;
     int64_t requested_ms; /* When the first page was requested. */
     int page_count;
     bool is_listed; /* No further page of items will arrive. */

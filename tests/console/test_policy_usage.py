@@ -1,9 +1,9 @@
-"""A policy's disk space includes held topics, and counts one replica, as total.retention.bytes does."""
+"""A policy's disk space includes held topics and deleted files, and counts one replica, as total.retention.bytes does."""
 import subprocess
 
 import pytest
 
-from tests.support.cluster import wait_for
+from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.programs import BARNABAS
 
 RECORD_BYTES = 100000
@@ -11,7 +11,9 @@ RECORD_BYTES = 100000
 
 @pytest.mark.slow
 @pytest.mark.needs('kcat')
-def test_held_topics_count_towards_the_total(cluster):
+def test_held_topics_count_towards_the_total():
+    cluster = Cluster(3, *KAFKA_TIMEOUTS, 'log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0').start()
+
     def run(*words):
         return subprocess.run([BARNABAS, '-b', cluster.bootstrap, *words], capture_output=True, text=True, timeout=60)
 
@@ -36,3 +38,11 @@ def test_held_topics_count_towards_the_total(cluster):
     assert run('cluster', 'check').returncode != 0
     cluster.command('topic', 'purge', 'team.a', '--confirm', 'team.a')
     wait_for('the end of the warning', lambda: run('cluster', 'check').returncode == 0)
+
+    cluster.command('topic', 'alter-config', 'team.a', 'file.delete.delay.ms=1d', 'deleted.topic.retention.ms=0', '--confirm', 'team.a')
+    cluster.command('topic', 'alter-config', 'team.a', 'retention.ms=1', '--confirm', 'team.a')
+    wait_for('the deleted segment', lambda: records_on_disk() == [1, 1])
+    cluster.command('topic', 'alter-config', 'team.a', 'retention.ms=1d', '--confirm', 'team.a')
+    cluster.kcat('-P', '-t', 'team.a', data=b'x' * RECORD_BYTES + b'\n')
+    cluster.command('topic', 'delete', 'team.a', '--confirm', 'team.a')
+    wait_for('the deleted directory', lambda: records_on_disk() == [2, 2])

@@ -1,16 +1,17 @@
 /* Removes deleted segments and partitions in the background after a delay. Files that are left by a
  * crash or shutdown are recognized by their suffix and removed at the next start. */
+#include "broker/log/dir/delayed_delete.h"
+
 #include "broker/log/log_internal.h"
 
-enum { CHECKPOINT_WAIT_MS = 500 };
+enum { CHECKPOINT_WAIT_MS = 500, DEFAULT_DELAY_MS = 60000 };
 
 struct removal {
     struct list node;
     struct env_timer timer;
     struct log_dir *dir;
-    char *path;
+    struct deleted_files files; /* The topic is NULL unless the delay exceeds the default. */
     bool segment;
-    int64_t bytes;
 };
 
 struct remove_task {
@@ -124,7 +125,8 @@ static void removal_free(struct removal *removal)
 {
     env_timer_cancel(removal->dir->env, &removal->timer);
     list_remove(&removal->node);
-    mem_free(removal->path);
+    mem_free(removal->files.path);
+    mem_free(removal->files.topic);
     mem_free(removal);
 }
 
@@ -133,31 +135,33 @@ static void removal_due(struct env_timer *timer)
     static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
     struct removal *removal = CONTAINER_OF(timer, struct removal, timer);
     struct remove_task *task = task_new(sizeof *task, removal->dir, NULL, &task_ops);
-    task->path = removal->path;
+    task->path = removal->files.path;
     task->segment = removal->segment;
-    task->bytes = removal->bytes;
+    task->bytes = removal->files.bytes;
     /* While the checkpoints name a deleted partition, only its directory shows that it is not lost.
      */
     task->keeps_directory =
         !removal->segment && removal->dir->checkpoints.completed < removal->dir->checkpoints.purge;
-    removal->path = NULL;
+    removal->files.path = NULL;
     task_submit(&task->task, removal->dir->bulk_queue);
     removal_free(removal);
 }
 
-static void schedule_removal(struct log_dir *dir, const char *path, bool segment, int64_t bytes,
-                             int64_t delay_ms)
+/* Returns NULL if the log directory is closing. */
+static struct deleted_files *schedule_removal(struct log_dir *dir, const char *path, bool segment,
+                                              int64_t bytes, int64_t delay_ms)
 {
     ASSERT(delay_ms >= 0);
     if (dir->close.state != DIR_CLOSE_NONE) {
-        return;
+        return NULL;
     }
-    struct removal *removal = MEM_NEW(struct removal, .dir = dir, .path = mem_strdup(path),
-                                      .segment = segment, .bytes = bytes);
+    struct removal *removal = MEM_NEW(struct removal, .dir = dir, .segment = segment,
+                                      .files = {.path = mem_strdup(path), .bytes = bytes});
     dir->space.deleted_bytes += bytes;
     removal->timer.fire = removal_due;
     list_push(&dir->deletions, &removal->node);
     env_timer_after(dir->env, &removal->timer, delay_ms);
+    return &removal->files;
 }
 
 void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms)
@@ -165,10 +169,31 @@ void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int6
     schedule_removal(dir, path, false, bytes, delay_ms);
 }
 
-void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t bytes,
-                              int64_t delay_ms)
+void delayed_delete_schedule(const struct log *log, const char *path, bool is_segment,
+                             int64_t bytes)
 {
-    schedule_removal(dir, path, true, bytes, delay_ms);
+    int64_t delay_ms = log->dir->space.full ? 0 : log->config->file_delete_delay_ms;
+    struct deleted_files *files = schedule_removal(log->dir, path, is_segment, bytes, delay_ms);
+    if (files != NULL && delay_ms > DEFAULT_DELAY_MS) {
+        files->topic = mem_strdup(log->entry->topic);
+        files->topic_id = log->entry->topic_id;
+        files->partition = log->entry->partition;
+    }
+}
+
+const struct deleted_files *delayed_delete_next(const struct log_dir *dir,
+                                                const struct deleted_files *previous)
+{
+    const struct list *node = previous != NULL
+                                  ? &CONTAINER_OF(previous, const struct removal, files)->node
+                                  : &dir->deletions;
+    for (node = node->next; node != &dir->deletions; node = node->next) {
+        const struct removal *removal = CONTAINER_OF(node, const struct removal, node);
+        if (removal->files.topic != NULL) {
+            return &removal->files;
+        }
+    }
+    return NULL;
 }
 
 void dir_run_deletions_now(struct log_dir *dir)
@@ -181,8 +206,8 @@ void dir_run_deletions_now(struct log_dir *dir)
 void dir_run_deletions_of(struct log_dir *dir, const char *const *paths, size_t count)
 {
     LIST_FOREACH_ENTRY(removal, &dir->deletions, struct removal, node) {
-        size_t at = BISECT(i, count, strcmp(paths[i], removal->path) < 0);
-        if (at < count && strcmp(paths[at], removal->path) == 0) {
+        size_t at = BISECT(i, count, strcmp(paths[i], removal->files.path) < 0);
+        if (at < count && strcmp(paths[at], removal->files.path) == 0) {
             env_timer_set(dir->env, &removal->timer, env_now_ms(dir->env));
         }
     }

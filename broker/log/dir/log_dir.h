@@ -319,9 +319,6 @@ void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int6
  * normal name rather than a -delete name; this adds an fsync before partition.metadata is removed.
  * Worker threads only. */
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
-/* Removes a segment's .deleted files after a delay. `path` is their name without any suffix. */
-void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t bytes,
-                              int64_t delay_ms);
 
 void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */

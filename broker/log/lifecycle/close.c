@@ -1,6 +1,7 @@
 /* Closes or deletes a log after its jobs have finished. Closing writes everything that the next
  * open needs in order to skip recovery. */
 #include "broker/log/cleaner/manager.h"
+#include "broker/log/dir/delayed_delete.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
 
@@ -253,8 +254,7 @@ static void delete_finished(struct task *task)
     void *ctx = log->activity->closing.ctx;
     struct dir_entry *entry = log->entry;
     if (t->renamed && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
-        dir_remove_later(dir, t->to, log->bytes,
-                         dir->space.full ? 0 : log->config->file_delete_delay_ms);
+        delayed_delete_schedule(log, t->to, false, log->bytes);
     }
     if (task->error == ERR_NO_SPACE && !dir->failed && !dir->shutting_down) {
         log->state = LOG_DELETING;

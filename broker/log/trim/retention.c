@@ -6,6 +6,7 @@
  *
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
+#include "broker/log/dir/delayed_delete.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
@@ -120,8 +121,7 @@ static void drop_finished(struct task *task)
         struct segment *first = log->segments[i];
         ASSERT(first->base_offset == t->bases[i]);
         AUTO_FREE char *path = segment_path(t->task.path, first->base_offset, "");
-        dir_remove_segment_later(log->dir, path, first->size,
-                                 log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
+        delayed_delete_schedule(log, path, true, first->size);
         log_resize(log, -first->size);
         segment_free(first);
     }

@@ -32,3 +32,9 @@ response describe_set_aside_response versions 0 flexible 0- key 20019
     state int8 0-
     item_count int32 0-
     size_bytes int64 0-
+  # Files that wait for a file.delete.delay.ms above the default. They share the pages of the items.
+  deleted_files []deleted_file 0- tag 10210 0-
+    topic string 0-
+    topic_id uuid 0-
+    partition int32 0-
+    size_bytes int64 0-

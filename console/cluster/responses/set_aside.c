@@ -47,14 +47,30 @@ static struct set_aside_entry read_item(struct arena *arena, int32_t broker,
         .expires_ms = from->expires_ms < 0 ? MODEL_NONE : from->expires_ms};
 }
 
+static struct set_aside_entry *extend_entries(struct arena *arena,
+                                              const struct set_aside_entry *earlier, int count,
+                                              int added_count)
+{
+    struct set_aside_entry *all =
+        arena_array(arena, (size_t)count + (size_t)added_count, sizeof *all);
+    for (int i = 0; i < count; i++) {
+        all[i] = earlier[i];
+    }
+    return all;
+}
+
 void apply_set_aside_page(struct arena *arena, int32_t broker, struct set_aside_report *r,
                           const struct describe_set_aside_response *page)
 {
-    const struct set_aside_entry *earlier = r->items;
-    r->items =
-        arena_array(arena, (size_t)r->item_count + (size_t)page->items.count, sizeof *r->items);
-    for (int i = 0; i < r->item_count; i++) {
-        r->items[i] = earlier[i];
+    r->items = extend_entries(arena, r->items, r->item_count, page->items.count);
+    r->deleted = extend_entries(arena, r->deleted, r->deleted_count, page->deleted_files.count);
+    FOR_EACH_ITEM(file, page->deleted_files) {
+        r->deleted[r->deleted_count++] =
+            (struct set_aside_entry){.broker = broker,
+                                     .topic = wire_str_dup(arena, file->topic),
+                                     .topic_id = file->topic_id,
+                                     .partition = file->partition,
+                                     .size_bytes = MAX(file->size_bytes, 0)};
     }
     FOR_EACH_ITEM(item, page->items) {
         r->items[r->item_count++] = read_item(arena, broker, item);

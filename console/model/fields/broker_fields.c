@@ -245,6 +245,7 @@ static struct field_table set_aside_report_fields = TABLE(
     {1, AT(unexplained), FIELD_STRUCT, .of = &tally_fields},
     {2, AT(kept), FIELD_STRUCT, .of = &tally_fields},
     {0, LIST(items, item_count), .of = &set_aside_entry_fields},
+    {0, LIST(deleted, deleted_count), .of = &set_aside_entry_fields},
     {0, AT(requested_ms), FIELD_TIME},
     {0, AT(page_count), FIELD_NUMBER},
     {0, AT(is_listed), FIELD_FLAG},
