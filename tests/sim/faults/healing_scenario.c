@@ -3,8 +3,11 @@
  * whatever the state of the partitions and of the quorum. */
 #include "broker/log/log_internal.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/replica/follower.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/healing.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/support/image_visitors.h"
 
@@ -159,6 +162,24 @@ static void watch_quorum(struct simulation *run)
     }
 }
 
+/* An operator's reassignment that does not fit waits until the operator frees space. Self-healing
+ * must cancel its own. */
+static bool has_oversized_reassignment(const struct server *server, const struct log_dir *dir,
+                                       int64_t spare_bytes)
+{
+    HASH_FOREACH(entry, dir->entries) {
+        const struct replica *r = server_find_replica(server, entry->topic, entry->partition);
+        const struct disk_claim *claim =
+            r != NULL && r->following != NULL ? &r->following->space : NULL;
+        if (claim != NULL && claim->is_waiting && claim->work == DISK_WORK_REASSIGNMENT &&
+            claim->bytes > spare_bytes &&
+            !healing_owns_reassignment(r->manager->image, &r->key.topic_id, r->key.partition)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* On these small disks, the writes that wait for space can amount to a tenth of the capacity. */
 static bool rejects_writes(const struct server *server)
 {
@@ -170,6 +191,8 @@ static bool rejects_writes(const struct server *server)
     for (int i = 0; capacity_bytes > 0 && is_running && i < server->broker->dir_count; i++) {
         const struct log_dir *dir = server->broker->dirs[i];
         is_full |= log_dir_full(dir) && (int64_t)dir->appends.unwritten_bytes > room_bytes;
+        is_full |= has_oversized_reassignment(
+            server, dir, room_bytes - capacity_bytes * DISK_WAIT_PERCENT / 100);
     }
     return is_full;
 }
