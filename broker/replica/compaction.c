@@ -305,9 +305,14 @@ void compaction_on_set_aside(struct replica *replica)
     struct outdated_copy *copy = replica->outdated_copy;
     const char *path = copy->renaming_to;
     if (copy->is_abandoned) {
+        if (replica->deleting) {
+            log_dir_rename_stray(replica->dir, replica->topic, replica->key.partition,
+                                 "the replica was removed while its former log was being put back",
+                                 NULL, NULL);
+        }
         mem_free(copy->old.path);
         *copy = (struct outdated_copy){.committed_offset = copy->committed_offset};
-    } else if (copy->is_incomplete || copy->old.path != NULL) {
+    } else if (replica->deleting || copy->is_incomplete || copy->old.path != NULL) {
         /* An interrupted copy is worth less than the directory that it was meant to replace. */
         log_dir_remove_stray(replica->dir, path);
     } else {

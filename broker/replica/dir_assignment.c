@@ -464,6 +464,9 @@ static void on_stray_renamed(void *ctx, enum err error, const struct err_text *t
     struct replica_manager *manager = replica->manager;
     ASSERT(replica->log == NULL);
     if (replica->deleting) {
+        if (error == ERR_NONE && replica->stray_reason == outdated_reason) {
+            compaction_on_set_aside(replica);
+        }
         replica_discard(replica);
     } else if (error != ERR_NONE || manager->closed != NULL) {
         replica_log_line(replica, LOGGER_ERROR, "partition %s-%d stays offline: %s", replica->topic,

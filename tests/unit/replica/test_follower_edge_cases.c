@@ -353,6 +353,24 @@ static void test_outdated_log_is_copied_again(void **state)
     fixture_free(f);
 }
 
+static void test_outdated_log_goes_with_a_dropped_replica(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(5);
+    struct peer peer = {.w = f};
+    struct uuid id = follow_two_partitions(f, &peer);
+    (void)send_compacted(&peer, id, 0, 0);
+    sim_disk_hang(f->node, 1U << SIM_RENAME, "-0", 20000000);
+    (void)send_compacted(&peer, id, 7, 10);
+    assert_int_equal(fixture_replica(f, id, 0)->state, REPLICA_OPENING);
+    struct record_list list = {0};
+    put_remove(&list, id);
+    fixture_apply(f, &list);
+    fixture_run(f, 30000);
+    assert_int_equal(stray_segments(f), 0);
+    fixture_free(f);
+}
+
 /* After an epoch bump with the same leader, the partition leaves and rejoins the fetch session. The
  * next request must not list it as forgotten, or replication would stop. */
 static void test_rejoined_partition_stays_in_session(void **state)
@@ -581,6 +599,7 @@ int main(void)
         cmocka_unit_test(test_slow_write_delays_no_other_partition),
         cmocka_unit_test(test_oversized_batch_moves_to_another_connection),
         cmocka_unit_test(test_outdated_log_is_copied_again),
+        cmocka_unit_test(test_outdated_log_goes_with_a_dropped_replica),
         cmocka_unit_test(test_rejoined_partition_stays_in_session),
         cmocka_unit_test(test_new_dir_is_reported_after_open),
         cmocka_unit_test(test_partitions_join_in_slices),
