@@ -359,6 +359,7 @@ static void test_outdated_log_goes_with_a_dropped_replica(void **state)
     struct fixture *f = fixture_new(5);
     struct peer peer = {.w = f};
     struct uuid id = follow_two_partitions(f, &peer);
+    set_leader(f, id, LEADER);
     (void)send_compacted(&peer, id, 0, 0);
     sim_disk_hang(f->node, 1U << SIM_RENAME, "-0", 20000000);
     (void)send_compacted(&peer, id, 7, 10);
