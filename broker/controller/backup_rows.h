@@ -16,7 +16,7 @@ enum kafka_error backup_rows_check_config(const struct controller *controller,
                                           enum image_resource type, const char *name,
                                           const char *key, const char *value,
                                           struct err_text *text);
-/* Adds the one record that keeps those points. The table must have room. */
+/* Adds the one record that keeps those points. The table must not be full. */
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
                               struct wire_str deleted_by, struct record_list *records);
 /* Adds the removal of some of the rows that have expired or have lost their topic. */

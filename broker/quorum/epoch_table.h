@@ -14,7 +14,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/wire.h"
 
-enum { EPOCH_TABLE_MAX = 1024 }; /* The oldest entries make room for new ones. */
+enum { EPOCH_TABLE_MAX = 1024 }; /* The oldest entries are replaced by new ones. */
 
 struct epoch_start {
     int32_t epoch;

@@ -119,7 +119,7 @@ static void write_file(struct env_job *job, struct env_fs *fs)
     wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
     ASSERT(out.bytes.size == FILE_BYTES);
     self->error = env_fs_replace(fs, self->path, out.bytes.data, FILE_BYTES, &self->text);
-    /* A full disk has no room for a second file, but can overwrite the first. */
+    /* A full disk has no space for a second file, but can overwrite the first. */
     struct env_file *file = NULL;
     if (self->error == ERR_NO_SPACE &&
         env_fs_open(fs, self->path, ENV_OPEN_WRITE, &file, NULL) == ERR_NONE) {

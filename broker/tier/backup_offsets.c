@@ -366,7 +366,7 @@ void backup_offsets_describe(struct backup_offsets *offsets, struct backup_clust
     ASSERT(offsets->step == OFFSETS_IDLE);
     ITEMS_RESERVE(arena, out->groups, HASH_COUNT(offsets->groups.by_id));
     HASH_FOREACH(group, offsets->groups.by_id) {
-        if (group->offset_count == 0) { /* Its first fetch has failed, or has found no room. */
+        if (group->offset_count == 0) { /* Its first fetch has failed, or has found no space. */
             saved_groups_set(&offsets->groups, group, NULL, 0);
             continue;
         }

@@ -16,7 +16,7 @@ static int64_t inherited_mapped_offset(const struct tiered_partition *partition)
     return row.is_done ? MAX(log_mapped_offset(log), MIN(row.end_offset, log_end(log))) : INT64_MAX;
 }
 
-/* Every broker keeps every remote segment in memory. Once that takes half of the room for state,
+/* Every broker keeps every remote segment in memory. Once that takes half of the memory for state,
  * partitions with many small segments stop, so that they cannot crowd out groups and producers. */
 static bool has_too_many_segments(const struct tiered_partition *partition)
 {

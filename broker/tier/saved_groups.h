@@ -38,11 +38,11 @@ struct saved_groups {
     bool has_overflowed;        /* Offsets were refused or dropped. The caller resets this. */
 };
 
-/* Returns the group, which it adds or gives to the owner if necessary, or NULL if there is no room.
- * This function and the next may free the groups of other owners. */
+/* Returns the group, which it adds or gives to the owner if necessary, or NULL if there is no
+ * space. This function and the next may free the groups of other owners. */
 struct saved_group *saved_groups_get(struct saved_groups *groups, struct wire_str id,
                                      int64_t owner_id);
-/* Replaces the group's offsets with a copy, or clears is_current if there is no room. The metadata
+/* Replaces the group's offsets with a copy, or clears is_current if there is no space. The metadata
  * may point into the old offsets. A count of 0 frees the group. */
 void saved_groups_set(struct saved_groups *groups, struct saved_group *group,
                       const struct backup_cluster_offset *offsets, size_t count);

@@ -215,7 +215,7 @@ static bool write_response(const struct wire_message *schema, const void *value,
     LOCAL_BYTES(kept_text);
     stored_put_message(&whole_text, STORED_HEX, schema, 0, value);
     stored_put_message(&kept_text, STORED_HEX, schema, 0, kept);
-    return whole_text.size == kept_text.size; /* A tagged field takes room only if it is set. */
+    return whole_text.size == kept_text.size; /* A tagged field takes space only if it is set. */
 }
 
 static bool applies(const struct old_format *format, enum stored_table table, const char *key)

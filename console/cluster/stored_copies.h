@@ -27,7 +27,7 @@ struct stored_copies {
     struct err_text error;                  /* Why a broker has refused it, or "". */
 };
 
-/* Returns an empty list with room for the offline partitions of `m`. Everything is in `arena`. */
+/* Returns an empty list with space for the offline partitions of `m`. Everything is in `arena`. */
 struct stored_copies *stored_copies_new(const struct model *m, struct arena *arena);
 /* Adds an offline partition. Call it in the order of the snapshot, before the first request. */
 void stored_copies_add(struct stored_copies *c, const struct model_partition *p);
