@@ -93,7 +93,7 @@ static int64_t time_after(int64_t time_ms, int64_t period_ms)
     return period_ms < INT64_MAX - time_ms ? time_ms + period_ms : INT64_MAX;
 }
 
-void discarded_expire_file(struct set_aside_item *item)
+void discarded_review_file(struct set_aside_item *item)
 {
     const struct log *log = item->log;
     const struct log_config *config = log->config;
@@ -116,8 +116,6 @@ void discarded_expire_file(struct set_aside_item *item)
     /* A file that a move is copying is erased after the move. */
     if (file.removed_from < log->start) {
         (void)set_aside_erase(log->dir, item, "the log start offset has passed it");
-    } else if (expires_ms < env_expiry_ms(log->env)) {
-        (void)set_aside_erase(log->dir, item, "it has expired");
     }
 }
 
@@ -197,7 +195,10 @@ void discarded_expire(struct log *log)
     }
     for (struct set_aside_item *item = log->discarded.items; item != NULL;
          item = item->next_in_log) {
-        discarded_expire_file(item);
+        discarded_review_file(item);
+        if (!log->failed && item->expires_ms >= 0 && item->expires_ms < env_expiry_ms(log->env)) {
+            (void)set_aside_erase(log->dir, item, "it has expired");
+        }
     }
 }
 

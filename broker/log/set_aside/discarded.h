@@ -23,9 +23,10 @@ struct log_discarded {
 void discarded_on_added(struct log *log);
 /* Starts adding the log's files to the items of its log directory (set_aside.h). */
 void discarded_list(struct log *log);
-/* These start erasing the files that have expired. */
+/* Starts erasing the files that have expired. */
 void discarded_expire(struct log *log);
-void discarded_expire_file(struct set_aside_item *item);
+/* Updates a file's expiry, and erases the file if the log start offset has passed it. */
+void discarded_review_file(struct set_aside_item *item);
 /* Unlists the files of a log that leaves its directory. If they are erased with it, `cause` is the
  * text for the audit log, and otherwise NULL. */
 void discarded_forget(struct log *log, const char *cause);

@@ -180,7 +180,7 @@ static void apply_survey(struct log_dir *dir, struct set_aside_item *item,
     }
     set_aside_review(dir, item);
     if (item->log != NULL) {
-        discarded_expire_file(item);
+        discarded_review_file(item);
     }
 }
 
