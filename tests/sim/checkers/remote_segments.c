@@ -356,6 +356,12 @@ bool remote_history_blocks_restore(const struct simulation *run, const struct re
            has_lost_metadata(run, replica);
 }
 
+bool remote_history_blocks_leader(const struct simulation *run, const struct replica *replica)
+{
+    return replica->store_recovery == STORE_RECOVERY_STARTED && replica->is_loading &&
+           has_lost_metadata(run, replica);
+}
+
 bool remote_history_hides_lost_start(const struct simulation *run, const struct replica *replica)
 {
     const struct log *log = replica_log(replica);

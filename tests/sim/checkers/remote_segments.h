@@ -58,6 +58,8 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
 
 /* Returns true if the replica's restore needs remote log metadata that is reported as lost. */
 bool remote_history_blocks_restore(const struct simulation *run, const struct replica *replica);
+/* Likewise for an elected leader that loads its missing records from the store. */
+bool remote_history_blocks_leader(const struct simulation *run, const struct replica *replica);
 /* Returns true if only such metadata could show whether missing first segments were uploaded. */
 bool remote_history_hides_lost_start(const struct simulation *run, const struct replica *replica);
 /* Returns true if the follower has to skip remote records, and a reported loss prevents that: of

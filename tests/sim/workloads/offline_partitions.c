@@ -1,13 +1,18 @@
 /* The operator of "Offline partitions" in broker/docs/operations.md. Once the faults have ended and
  * all brokers run, it requests an unclean election for any partition, internal ones included, whose
- * candidates have all lost their log directory. Every other partition must recover by itself. */
+ * candidates have all lost their log directory. It also accepts the loss of records that a leader
+ * cannot load, because their remote log metadata is lost. Every other partition must recover by
+ * itself. */
 #include <stdio.h>
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
+#include "tests/sim/checkers/remote_segments.h"
+#include "tests/support/replica_access.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/support/image_visitors.h"
 
@@ -84,6 +89,28 @@ static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
     return true;
 }
 
+static void accept_loss_if_blocked(void *ctx, struct replica *replica)
+{
+    struct operator_workload *self = ctx;
+    struct simulation *run = self->actor.simulation;
+    if (!exempt(EXEMPT_BLOCKED_RESTORE, remote_history_blocks_leader(run, replica))) {
+        return;
+    }
+    sim_note(run->sim, "the operator accepts a loss in %s", replica_topic(replica));
+    struct call *call =
+        call_new(self->actor.client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, on_elected, self);
+    struct incremental_alter_configs_request *body = call->body;
+    struct incremental_alter_configs_request_resource *resource =
+        ITEMS_NEW(&call->arena, body->resources, 1);
+    resource->resource_type = IMAGE_RESOURCE_TOPIC;
+    resource->resource_name = wire_str(arena_strdup(&call->arena, replica_topic(replica)));
+    ITEMS_NEW(&call->arena, resource->configs, 1)->name =
+        wire_str("unclean.leader.election.enable");
+    resource->configs.items->value = wire_str("true");
+    self->in_flight++;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
+}
+
 static bool are_all_brokers_online(const struct simulation *run)
 {
     for (int i = 0; i < run->broker_count; i++) {
@@ -110,6 +137,11 @@ static void step(struct actor *actor)
         self->unhealthy_us = sim_now_us(run->sim);
     } else if (self->in_flight == 0 && sim_now_us(run->sim) - self->unhealthy_us >= PATIENCE_US) {
         image_each_leaderless(checker_committed_image(run->checker), elect_if_stuck, self);
+        FOR_EACH(server, run->servers, run->broker_count) {
+            if (!server_is_absent(server)) {
+                replicas_each(server->broker->replicas, accept_loss_if_blocked, self);
+            }
+        }
     }
 }
 
