@@ -92,7 +92,7 @@ static void select_entries(const struct request *request, const struct log_dir *
         }
         offer_entry(request, page, item->topic, entry);
     }
-    const struct deleted_files *files = NULL;
+    struct deleted_files *files = NULL;
     while (!body->totals_only && (files = delayed_delete_next(dir, files)) != NULL) {
         offer_entry(request, page, files->topic,
                     (struct entry){files->path, FIRST_RANK, 1, files->bytes, dir, NULL, files});

@@ -181,14 +181,12 @@ void delayed_delete_schedule(const struct log *log, const char *path, bool is_se
     }
 }
 
-const struct deleted_files *delayed_delete_next(const struct log_dir *dir,
-                                                const struct deleted_files *previous)
+struct deleted_files *delayed_delete_next(const struct log_dir *dir, struct deleted_files *previous)
 {
-    const struct list *node = previous != NULL
-                                  ? &CONTAINER_OF(previous, const struct removal, files)->node
-                                  : &dir->deletions;
-    for (node = node->next; node != &dir->deletions; node = node->next) {
-        const struct removal *removal = CONTAINER_OF(node, const struct removal, node);
+    struct list *first = previous != NULL ? CONTAINER_OF(previous, struct removal, files)->node.next
+                                          : dir->deletions.next;
+    for (struct list *node = first; node != &dir->deletions; node = node->next) {
+        struct removal *removal = CONTAINER_OF(node, struct removal, node);
         if (removal->files.topic != NULL) {
             return &removal->files;
         }

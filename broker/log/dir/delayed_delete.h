@@ -20,5 +20,5 @@ void delayed_delete_schedule(const struct log *log, const char *path, bool is_se
                              int64_t bytes);
 /* Iterates over the files whose delay exceeds the default. Returns the first ones if `previous` is
  * NULL, and NULL at the end. The result is valid until the event loop's callback returns. */
-const struct deleted_files *delayed_delete_next(const struct log_dir *dir,
-                                                const struct deleted_files *previous);
+struct deleted_files *delayed_delete_next(const struct log_dir *dir,
+                                          struct deleted_files *previous);
