@@ -106,7 +106,8 @@ static void describe_new_readers(struct action_plan *plan, const struct model *m
                   TEXT_SAFE(by_default));
     }
     if (m->parts[MODEL_ACLS].state != MODEL_READ && !m->security.no_authorizer) {
-        PLAN_NOTE(plan, "The ACLs cannot be read, so check who may read the new name.");
+        PLAN_NOTE(plan,
+                  "The ACLs cannot be read, so check which principals may read the new name.");
     }
 }
 
@@ -143,7 +144,7 @@ static void add_topic(struct action_plan *plan, const struct action_spec *spec,
         text_format(plan->confirm_name, "%s", word);
         text_add(line, "; replaces a newer topic");
     }
-    /* Nothing records the ACLs at the deletion, so the preview names all who may read now. */
+    /* Nothing records the ACLs at the deletion, so the preview names all current readers. */
     struct topic_access now = {name, .acls = {m->security.entries[SECURITY_ACL]}};
     char *readers = TEXT_BUFFER;
     if (topic_access_format_gains(&(struct topic_access){.topic = name}, &now, ACL_READ, readers)) {
