@@ -452,11 +452,12 @@ struct env {
     const struct trusted_clock *trusted_clock; /* The server owns it. NULL trusts wall_ms. */
     int64_t (*thread_cpu_us)(void);            /* May be NULL. */
     int64_t (*stopwatch_us)(void);             /* May be NULL. */
-    int64_t callback_start_us;    /* The stopwatch's value when now_ms was last updated. */
-    struct counters *counters;    /* See metrics/counters.h. The server owns them. */
-    struct scheduler *scheduler;  /* See scheduler.h. The implementation owns it. */
-    struct memory_budget *memory; /* See memory/budget.h. NULL if memory is not limited. */
-    int64_t usable_memory_bytes;  /* The machine's memory or the process's limit; 0 if unknown. */
+    int64_t callback_start_us;        /* The stopwatch's value when now_ms was last updated. */
+    struct counters *counters;        /* See metrics/counters.h. The server owns them. */
+    struct scheduler *scheduler;      /* See scheduler.h. The implementation owns it. */
+    struct memory_budget *memory;     /* See memory/budget.h. NULL if memory is not limited. */
+    struct history_recorder *history; /* See history_event.h. May be NULL. */
+    int64_t usable_memory_bytes; /* The machine's memory or the process's limit; 0 if unknown. */
     /* Runs after each update of now_ms, before the callback that sees the new time, so that a stall
      * of this process is accounted for before any deadline is compared with it. It may only adjust
      * times. May be NULL. */

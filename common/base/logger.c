@@ -5,7 +5,8 @@
 void logger_write(const struct logger *t, enum logger_level level, struct logger_context context,
                   const char *fmt, ...)
 {
-    if (t == NULL || level > t->level) {
+    bool is_observed = t != NULL && t->on_warning != NULL && level <= LOGGER_WARN;
+    if (t == NULL || (level > t->level && !is_observed)) {
         return;
     }
     char line[LOGGER_MESSAGE_BYTES];
@@ -20,7 +21,13 @@ void logger_write(const struct logger *t, enum logger_level level, struct logger
         printable_replace(topic);
         context.topic = topic;
     }
-    t->sink(t->ctx, &(struct logger_record){level, context, line});
+    struct logger_record record = {level, context, line};
+    if (is_observed) {
+        t->on_warning(t->warning_ctx, &record);
+    }
+    if (level <= t->level) {
+        t->sink(t->ctx, &record);
+    }
 }
 
 const char *logger_level_name(enum logger_level level)

@@ -235,7 +235,8 @@ struct populated_broker *populated_broker_new(int32_t size)
     b->member_ids = arena_array(&b->arena, (size_t)size, sizeof *b->member_ids);
     b->producer_ids = arena_array(&b->arena, (size_t)size, sizeof *b->producer_ids);
     /* The messages are formatted, so that the sanitizers check their arguments. */
-    *sim_node_env(b->node->node)->logger = (struct logger){LOGGER_INFO, note_fault, b};
+    *sim_node_env(b->node->node)->logger =
+        (struct logger){.level = LOGGER_INFO, .sink = note_fault, .ctx = b};
     add_topics(b);
     submit_generated(b, WIRE_CREATE_ACLS, 3, "creations");
     submit_generated(b, WIRE_ALTER_CLIENT_QUOTAS, 1, "entries");

@@ -494,7 +494,8 @@ static const char *log_denial(struct one_broker *b, const char *principal, int t
     struct acl_action action = {principal, "10.0.0.2", ACL_READ, ACL_TOPIC,
                                 wire_str(arena_printf(&arena, "t%d", topic))};
     authorizer_log_denial(b->broker->api.authorizer, &action, "Fetch",
-                          &(struct logger){LOGGER_INFO, keep_line, &line}, now_ms);
+                          &(struct logger){.level = LOGGER_INFO, .sink = keep_line, .ctx = &line},
+                          now_ms);
     return line;
 }
 

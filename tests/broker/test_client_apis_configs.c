@@ -307,7 +307,7 @@ void test_configs_stored_unsupported(void **state)
     struct raw_conn *c = raw_conn_new(b);
     int hints = 0;
     *(struct logger *)(uintptr_t)env_logger(b->broker->env) =
-        (struct logger){LOGGER_WARN, count_removal_hints, &hints};
+        (struct logger){.level = LOGGER_WARN, .sink = count_removal_hints, .ctx = &hints};
     struct controller_config_hooks *hooks = &b->broker->controller->config.config_hooks;
     const struct controller_config_hooks original = *hooks;
     hooks->check = NULL;

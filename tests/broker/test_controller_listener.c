@@ -280,7 +280,8 @@ static void test_quorum_request_that_cannot_be_encoded(void **state)
     (void)state;
     struct one_broker *b = one_broker_new(1, NULL);
     bool is_logged = false;
-    *b->broker->env->logger = (struct logger){LOGGER_INFO, note_encoding_failure, &is_logged};
+    *b->broker->env->logger =
+        (struct logger){.level = LOGGER_INFO, .sink = note_encoding_failure, .ctx = &is_logged};
     struct quorum_transport transport = quorum_client_sender(b->broker->peers);
     struct vote_request request = {.topics.count = -1};
     transport.send(transport.ctx, &(struct quorum_outbound_request){.token = UINT64_MAX,

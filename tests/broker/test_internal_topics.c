@@ -103,7 +103,7 @@ static void a_single_node_uses_one_replica_and_warns_when_the_cluster_grows(void
     struct one_broker *single = add_ready(t, 1, COMBINED);
     int warnings = 0;
     *(struct logger *)(uintptr_t)env_logger(single->broker->env) =
-        (struct logger){LOGGER_WARN, count_advice, &warnings};
+        (struct logger){.level = LOGGER_WARN, .sink = count_advice, .ctx = &warnings};
     expect_replicas(single, 1);
     assert_int_equal(warnings, 0);
     for (int32_t id = 2; id <= 4; id++) {

@@ -427,7 +427,7 @@ static void test_start_offset_beyond_the_log_end(void **state)
     struct share_consumer *a = consumer_new(f, "a");
     int warnings = 0;
     *sim_node_env(brokers_get(f->cluster, 1)->node)->logger =
-        (struct logger){LOGGER_WARN, count_truncation_warnings, &warnings};
+        (struct logger){.level = LOGGER_WARN, .sink = count_truncation_warnings, .ctx = &warnings};
     produce_batch(f, "t", 2, 10);
     initialize_state(f, &f->topic_id, 2, 5);
     EXPECT(fetch(a), "");

@@ -99,6 +99,12 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     doubted_clocks []int32 0- tag 3 0-
     # The node has recently refused a controller, or a node's request, from another metadata history.
     sees_other_history bool 0- tag 4 0-
+    # The losses of records that no operator has acknowledged on this broker, or null. DescribeHistory lists them.
+    losses losses 0- null 0- tag 10340 0- default null
+      count int64 0-  # Of events. Several brokers can report the same unclean election.
+      time_ms int64 0-  # The Unix time of the newest one, or 0 if its event is gone.
+      text string 0-  # Describes the newest one, with a topic if the caller may DESCRIBE it.
+    history_sequence int64 0- tag 10341 0-  # last_sequence of DescribeHistory, or 0 without a history.
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.

@@ -277,7 +277,7 @@ static void test_clean_restart_causes_no_warning(void **state)
     replace_controller();
     settle();
     *(struct logger *)(uintptr_t)env_logger(fixture.env) =
-        (struct logger){LOGGER_WARN, fail_on_line, NULL};
+        (struct logger){.level = LOGGER_WARN, .sink = fail_on_line, .ctx = NULL};
     register_again(true);
     settle();
     assert_int_equal(topic("alone")->partitions[PARTITIONS - 1]->leader, -1);

@@ -172,7 +172,7 @@ static void failures_are_logged_as_warnings(void **state)
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, true, false, NULL), 0);
     struct bytes log = {0};
     *(struct logger *)(uintptr_t)env_logger(fixture.env) =
-        (struct logger){LOGGER_WARN, collect_line, &log};
+        (struct logger){.level = LOGGER_WARN, .sink = collect_line, .ctx = &log};
     sim_run_for(fixture.sim, 9000);
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, false, false, NULL), 0);
     assert_non_null(strstr((const char *)log.data, "fenced broker 1"));

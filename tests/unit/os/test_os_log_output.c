@@ -25,7 +25,7 @@ static void text_stays_inside_its_field(void **state)
 {
     (void)state;
     struct bytes out = {0};
-    const struct logger logger = {LOGGER_INFO, format_both, &out};
+    const struct logger logger = {.level = LOGGER_INFO, .sink = format_both, .ctx = &out};
     logger_write(&logger, LOGGER_WARN,
                  (struct logger_context){"/broker/src/broker/log/dir/a.c", 1, "t\n", 3},
                  "a\n\"\\\xff");

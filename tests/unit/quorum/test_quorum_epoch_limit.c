@@ -117,7 +117,8 @@ static void a_stranded_observer_logs_the_remedy(void **state)
     struct fake_peers fake;
     int remedies = 0;
     fake_start(&fake);
-    *fake.env->logger = (struct logger){LOGGER_INFO, count_remedies, &remedies};
+    *fake.env->logger =
+        (struct logger){.level = LOGGER_INFO, .sink = count_remedies, .ctx = &remedies};
     struct fetch_response_partition partition = fake_empty_partition();
     partition.error_code = KAFKA_UNKNOWN_LEADER_EPOCH;
     for (int gap = ALLOWANCE; gap <= ALLOWANCE + 2; gap++) {
