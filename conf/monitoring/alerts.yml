@@ -1,342 +1,461 @@
-# Prometheus alert rules for Barnabas. Give each cluster its own job, with a name that begins with "barnabas".
+# Prometheus alert rules for Barnabas, generated from console/model/health_conditions.c.
+# Give each cluster its own job, with a name that begins with "barnabas".
 groups:
   - name: barnabas
     rules:
-      - alert: BarnabasNodeDown
-        expr: up{job=~"barnabas.*"} == 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} does not respond to scrapes."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodedown
-
-      - alert: BarnabasNodeNotReady
-        expr: barnabas_ready == 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} is running but not ready."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodenotready
-
-      - alert: BarnabasNoActiveController
+      - alert: BarnabasClusterDown
         expr: |
-          sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) == 0
-          or max by (job) (kafka_server_raft_metrics_current_leader) < 0
+          max by (job) (up{job=~"barnabas.*"}) == 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, condition: cluster_unreachable}
         annotations:
-          summary: "{{ $labels.job }} has no active controller."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnoactivecontroller
-
-      - alert: BarnabasBrokerFenced
-        expr: max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.job }} has {{ $value }} fenced broker(s)."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbrokerfenced
-
-      - alert: BarnabasMetadataLagging
-        expr: |
-          kafka_server_broker_metadata_metrics_last_applied_record_offset + 1
-          < on (job) group_left max by (job) (kafka_server_raft_metrics_high_watermark offset 2m)
-        for: 3m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} is more than two minutes behind the metadata log."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmetadatalagging
-
-      - alert: BarnabasClockInDoubt
-        expr: barnabas_clock_in_doubt > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The clock of {{ $labels.instance }} has jumped or disagrees with the other nodes."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockindoubt
+          summary: >-
+            No node of {{ $labels.job }} responds to scrapes.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclusterdown
 
       - alert: BarnabasOfflinePartitions
-        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        expr: |
+          max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, condition: partitions_offline}
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} partition(s) without a leader."
+          summary: >-
+            {{ $labels.job }} has {{ $value }} partition(s) without a leader.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasofflinepartitions
 
       - alert: BarnabasUnderMinIsr
-        expr: kafka_server_replicamanager_underminisrpartitioncount > 0
+        expr: |
+          kafka_server_replicamanager_underminisrpartitioncount > 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, condition: under_min_isr}
         annotations:
-          summary: "{{ $labels.instance }} rejects acks=all writes to {{ $value }} partition(s)."
+          summary: >-
+            {{ $labels.instance }} rejects acks=all writes to {{ $value }} partition(s).
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderminisr
 
-      - alert: BarnabasUnderReplicated
-        expr: kafka_server_replicamanager_underreplicatedpartitions > 0
-        for: 5m
-        labels: {severity: warning}
+      - alert: BarnabasNoActiveController
+        expr: |
+          sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) == 0 or max by (job)
+          (kafka_server_raft_metrics_current_leader) < 0
+        for: 1m
+        labels: {severity: critical, condition: no_quorum}
         annotations:
-          summary: "{{ $labels.instance }} leads {{ $value }} under-replicated partition(s)."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderreplicated
-
-      - alert: BarnabasCompactionWaiting
-        expr: barnabas_compaction_waiting_partitions > 0
-        for: 25m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} keeps expired tombstones in {{ $value }} partition(s) for a replica that is behind."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionwaiting
-
-      - alert: BarnabasUncleanElection
-        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} elected a leader that may lack acknowledged records."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
-
-      - alert: BarnabasUnexplainedData
-        expr: barnabas_set_aside_unexplained_items > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
+          summary: >-
+            {{ $labels.job }} has no active controller.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnoactivecontroller
 
       - alert: BarnabasReplicaConflict
-        expr: barnabas_conflicting_replicas > 0
-        labels: {severity: critical}
+        expr: |
+          barnabas_conflicting_replicas > 0
+        labels: {severity: critical, condition: replica_conflict}
         annotations:
-          summary: "{{ $labels.instance }} has committed records that a partition's leader lacks."
+          summary: >-
+            {{ $labels.instance }} has committed records that a partition's leader lacks.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicaconflict
 
-      - alert: BarnabasLeaderRecoveryStalled
-        expr: barnabas_recovering_leaders > 0
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it has the other replicas' records."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
-
-      - alert: BarnabasReplicationLinkDown
-        expr: barnabas_replication_link_down{direction="inbound"} > 0
+      - alert: BarnabasUnrepairableDamage
+        expr: |
+          barnabas_damaged_range_bytes{state!="repairing"}
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: critical, condition: damage_unrepairable}
         annotations:
-          summary: "Broker {{ $labels.peer }} is running, but cannot fetch from {{ $labels.instance }}."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicationlinkdown
+          summary: >-
+            {{ $labels.instance }} cannot read or repair offsets {{ $labels.first_offset }} to {{ $labels.last_offset }} of
+            {{ $labels.topic }}-{{ $labels.partition }} ({{ $labels.state }}).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunrepairabledamage
+
+      - alert: BarnabasLeaderRecoveryStalled
+        expr: |
+          barnabas_recovering_leaders > 0
+        for: 2m
+        labels: {severity: critical, condition: leader_recovery_stalled}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} does not serve {{ $value }} partition(s) until it has the other replicas' records.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
 
       - alert: BarnabasStorageOffline
         expr: |
-          kafka_log_logmanager_offlinelogdirectorycount > 0
-          or kafka_server_replicamanager_offlinereplicacount > 0
+          kafka_log_logmanager_offlinelogdirectorycount > 0 or kafka_server_replicamanager_offlinereplicacount > 0
         for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} has an offline log directory or replica."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
-
-      - alert: BarnabasSelfHealingBlocked
-        expr: barnabas_self_healing_goals{state="blocked"} > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Self-healing cannot continue ({{ $labels.trigger }})."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasselfhealingblocked
-
-      - alert: BarnabasRebuildProposed
-        expr: barnabas_self_healing_goals{trigger="rebuild", state="proposed"} > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "The rebuild of lost replicas waits for an operator."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrebuildproposed
-
-      - alert: BarnabasUnrepairableDamage
-        expr: barnabas_damaged_range_bytes{state!="repairing"}
-        for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning, condition: log_dir_failed}
         annotations:
           summary: >-
-            {{ $labels.instance }} cannot read or repair offsets {{ $labels.first_offset }} to {{ $labels.last_offset }}
-            of {{ $labels.topic }}-{{ $labels.partition }} ({{ $labels.state }}).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunrepairabledamage
+            {{ $labels.instance }} has an offline log directory or replica.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
 
-      - alert: BarnabasDamageFound
+      - alert: BarnabasBrokerFenced
         expr: |
-          increase(barnabas_damage_found_total[1h]) > 0
-          or increase(barnabas_damage_rebuilt_files_total[1h]) > 0
-          or barnabas_damaged_ranges{state="repairing"} > 0
-        labels: {severity: warning}
+          max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
+        for: 5m
+        labels: {severity: warning, condition: broker_fenced}
         annotations:
-          summary: "{{ $labels.instance }} has found damaged data on its disk."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagefound
+          summary: >-
+            {{ $labels.job }} has {{ $value }} fenced broker(s).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbrokerfenced
 
-      - alert: BarnabasScrubStalled
-        expr: barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[1h]) == 0
-        for: 15m
-        labels: {severity: warning}
+      - alert: BarnabasNodeNotReady
+        expr: |
+          barnabas_ready == 0
+        for: 10m
+        labels: {severity: warning, condition: broker_fenced}
         annotations:
-          summary: "The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no progress."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasscrubstalled
+          summary: >-
+            {{ $labels.instance }} is running but not ready.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodenotready
+
+      - alert: BarnabasNodeDown
+        expr: |
+          up{job=~"barnabas.*"} == 0
+        for: 1m
+        labels: {severity: warning, condition: broker_unresponsive}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} does not respond to scrapes.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodedown
+
+      - alert: BarnabasMetadataLagging
+        expr: |
+          kafka_server_broker_metadata_metrics_last_applied_record_offset + 1 < on (job) group_left max by (job)
+          (kafka_server_raft_metrics_high_watermark offset 2m)
+        for: 3m
+        labels: {severity: warning, condition: metadata_lagging}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is more than two minutes behind the metadata log.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmetadatalagging
+
+      - alert: BarnabasDiskFull
+        expr: |
+          barnabas_log_dir_free_bytes == 0
+        for: 1m
+        labels: {severity: warning, condition: disk_full}
+        annotations:
+          summary: >-
+            {{ $labels.path }} on {{ $labels.instance }} is full.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskfull
+
+      - alert: BarnabasEventLoopDelayed
+        expr: |
+          histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning, condition: broker_slow}
+        annotations:
+          summary: >-
+            The event loop of {{ $labels.instance }} is delayed by {{ $value | humanizeDuration }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopdelayed
 
       - alert: BarnabasDiskHung
-        expr: max_over_time(barnabas_log_dir_hung[5m]) > 0 or barnabas_log_dir_stall_seconds > 60
-        labels: {severity: critical}
+        expr: |
+          max_over_time(barnabas_log_dir_hung[5m]) > 0 or barnabas_log_dir_stall_seconds > 60
+        labels: {severity: warning, condition: disk_slow}
         annotations:
-          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} has stopped responding."
+          summary: >-
+            The disk of {{ $labels.path }} on {{ $labels.instance }} has stopped responding.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskhung
 
-      - alert: BarnabasDiskSpaceLow
-        # Release 0.10.0 has only the free bytes.
-        expr: (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or barnabas_log_dir_free_bytes) / barnabas_log_dir_size_bytes < 0.1
-        for: 5m
-        labels: {severity: warning}
+      - alert: BarnabasSlowFsync
+        expr: |
+          histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning, condition: disk_slow}
         annotations:
-          summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free or reclaimable space."
+          summary: >-
+            1% of the syncs on {{ $labels.instance }} take over {{ $value | humanizeDuration }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasslowfsync
+
+      - alert: BarnabasReplicationLinkDown
+        expr: |
+          barnabas_replication_link_down{direction="inbound"} > 0
+        for: 1m
+        labels: {severity: warning, condition: link_down}
+        annotations:
+          summary: >-
+            Broker {{ $labels.peer }} is running, but cannot fetch from {{ $labels.instance }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicationlinkdown
+
+      - alert: BarnabasUnderReplicated
+        expr: |
+          kafka_server_replicamanager_underreplicatedpartitions > 0
+        for: 5m
+        labels: {severity: warning, condition: under_replicated}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} leads {{ $value }} under-replicated partition(s).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderreplicated
+
+      - alert: BarnabasDamageRepairing
+        expr: |
+          barnabas_damaged_ranges{state="repairing"} > 0
+        labels: {severity: warning, condition: damage_repairing}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is repairing {{ $value }} damaged range(s).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagerepairing
+
+      - alert: BarnabasVoterLagging
+        expr: |
+          kafka_server_raft_metrics_log_end_offset < on (job) group_left max by (job) (kafka_server_raft_metrics_high_watermark
+          offset 1m) unless on (job, instance) kafka_server_raft_metrics_current_state{state="observer"}
+        for: 3m
+        labels: {severity: warning, condition: voter_lagging}
+        annotations:
+          summary: >-
+            The metadata log of voter {{ $labels.instance }} is over a minute behind.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasvoterlagging
+
+      - alert: BarnabasCertificateExpiring
+        expr: |
+          barnabas_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning, condition: certificate_expiring}
+        annotations:
+          summary: >-
+            A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 30 days.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificateexpiring
+
+      - alert: BarnabasDiskSpaceLow
+        expr: |
+          (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or barnabas_log_dir_free_bytes) /
+          barnabas_log_dir_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning, condition: disk_space_low}
+        annotations:
+          summary: >-
+            {{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free or reclaimable space.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskspacelow
 
-      - alert: BarnabasWaitingForDiskSpace
-        expr: barnabas_log_dir_waiting_bytes > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "A move or a restore waits for space in {{ $labels.path }} on {{ $labels.instance }}."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswaitingfordiskspace
-
       - alert: BarnabasRemoteStorageFailing
-        expr: barnabas_remote_storage_failing_seconds > 60
+        expr: |
+          barnabas_remote_storage_failing_seconds > 60
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: remote_storage_failing}
         annotations:
-          summary: "{{ $labels.instance }} cannot use tiered storage (component: {{ $labels.component }})."
+          summary: >-
+            {{ $labels.instance }} cannot use tiered storage (component: {{ $labels.component }}).
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotestoragefailing
 
       - alert: BarnabasTieringFailing
         expr: |
-          barnabas_tiering_failing_partitions{topic!=""} > 0
-          unless on (job, instance) barnabas_remote_storage_failing_seconds > 0
+          barnabas_tiering_failing_partitions{topic!=""} > 0 unless on (job, instance) barnabas_remote_storage_failing_seconds > 0
         for: 15m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: tiering_failing}
         annotations:
-          summary: "{{ $labels.instance }} cannot copy or delete the segments of {{ $value }} partition(s) of {{ $labels.topic }}."
+          summary: >-
+            {{ $labels.instance }} cannot copy or delete the segments of {{ $value }} partition(s) of {{ $labels.topic }}.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastieringfailing
 
       - alert: BarnabasBackupOverdue
-        expr: barnabas_backup_overdue_partitions > 0
+        expr: |
+          barnabas_backup_overdue_partitions > 0
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: backup_problem}
         annotations:
-          summary: "{{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} miss their backup target."
+          summary: >-
+            {{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} miss their backup target.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupoverdue
 
       - alert: BarnabasBackupUnverified
-        expr: barnabas_backup_unverified_partitions > 0
+        expr: |
+          barnabas_backup_unverified_partitions > 0
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: backup_problem}
         annotations:
-          summary: "The backup of {{ $value }} partition(s) of {{ $labels.topic }} is damaged, or {{ $labels.instance }} cannot check it."
+          summary: >-
+            The backup of {{ $value }} partition(s) of {{ $labels.topic }} is damaged, or {{ $labels.instance }} cannot check it.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupunverified
 
       - alert: BarnabasBackupHasLostRecords
-        expr: barnabas_backup_loss_partitions > 0
+        expr: |
+          barnabas_backup_loss_partitions > 0
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: backup_problem}
         annotations:
-          summary: "{{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} have lost records that their backup still has."
+          summary: >-
+            {{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} have lost records that their backup still
+            has.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackuphaslostrecords
-
-      - alert: BarnabasRemoteReadsFailing
-        expr: |
-          increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0
-          unless on (job, instance) max_over_time(barnabas_remote_storage_failing_seconds[15m]) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot read some remote segments."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotereadsfailing
-
-      - alert: BarnabasSlowFsync
-        expr: histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 0.5
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "1% of the syncs on {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasslowfsync
-
-      - alert: BarnabasEventLoopDelayed
-        expr: histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 0.25
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "The event loop of {{ $labels.instance }} is delayed by {{ $value | humanizeDuration }}."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopdelayed
-
-      - alert: BarnabasFileDescriptorsLow
-        expr: process_open_fds / process_max_fds > 0.6 and barnabas_ready
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
-
-      - alert: BarnabasClientMemoryExhausted
-        expr: |
-          sum by (job, instance) (
-            increase(barnabas_client_memory_refusals_total{pool=~"state.*|backlog|connections", use!="fetch_sessions"}[10m])
-          ) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} rejects or disconnects clients that use too much memory."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
-
-      - alert: BarnabasDeadLettersDropped
-        expr: increase(barnabas_share_dead_letters_dropped_total[10m]) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} archives a share group's records without writing their dead letters."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdeadlettersdropped
-
-      - alert: BarnabasGroupStalled
-        expr: |
-          count by (job, consumergroup, topic) (
-            kafka_consumergroup_lag > 0
-            and kafka_consumergroup_lag offset 10m > 0
-            and changes(kafka_consumergroup_current_offset[10m]) == 0
-            and delta(kafka_consumergroup_lag[10m]) > 0
-          )
-          or sum by (job, consumergroup, topic) (barnabas_consumergroup_stalled_partitions)
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasgroupstalled
 
       - alert: BarnabasHangingTransaction
         expr: |
-          kafka_topic_partition_current_offset - kafka_cluster_partition_laststableoffsetlag
-          < kafka_topic_partition_current_offset offset 20m
-          and kafka_cluster_partition_laststableoffsetlag > 0
-          and kafka_cluster_partition_laststableoffsetlag offset 20m > 0
-          or barnabas_partition_hanging_transaction
+          kafka_topic_partition_current_offset - kafka_cluster_partition_laststableoffsetlag <
+          kafka_topic_partition_current_offset offset 20m and kafka_cluster_partition_laststableoffsetlag > 0 and
+          kafka_cluster_partition_laststableoffsetlag offset 20m > 0 or barnabas_partition_hanging_transaction
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, condition: transaction_hanging}
         annotations:
-          summary: "A transaction has blocked {{ $labels.topic }}-{{ $labels.partition }} for 20 minutes."
+          summary: >-
+            A transaction has blocked {{ $labels.topic }}-{{ $labels.partition }} for 20 minutes.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabashangingtransaction
 
-      - alert: BarnabasAuthenticationFailures
-        expr: rate(kafka_server_socket_server_metrics_failed_authentication_total[5m]) > 0.5
-        for: 10m
-        labels: {severity: warning}
+      - alert: BarnabasUncleanElection
+        expr: |
+          increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
+        labels: {severity: critical, condition: records_lost}
         annotations:
-          summary: "Clients keep failing to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}."
+          summary: >-
+            {{ $labels.instance }} elected a leader that may lack acknowledged records.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
+
+      - alert: BarnabasWaitingForDiskSpace
+        expr: |
+          barnabas_log_dir_waiting_bytes > 0
+        for: 5m
+        labels: {severity: warning, condition: waiting_for_disk_space}
+        annotations:
+          summary: >-
+            A move or a restore waits for space in {{ $labels.path }} on {{ $labels.instance }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswaitingfordiskspace
+
+      - alert: BarnabasClockInDoubt
+        expr: |
+          barnabas_clock_in_doubt > 0
+        for: 5m
+        labels: {severity: warning, condition: clock_in_doubt}
+        annotations:
+          summary: >-
+            The clock of {{ $labels.instance }} has jumped or disagrees with the other nodes.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockindoubt
+
+      - alert: BarnabasClientMemoryExhausted
+        expr: |
+          sum by (job, instance)
+          (increase(barnabas_client_memory_refusals_total{pool=~"state.*|backlog|connections", use!="fetch_sessions"}[10m])) > 0
+        for: 1m
+        labels: {severity: warning, condition: client_memory_exhausted}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} rejects or disconnects clients that use too much memory.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
+
+      - alert: BarnabasUnexplainedData
+        expr: |
+          barnabas_set_aside_unexplained_items > 0
+        for: 5m
+        labels: {severity: warning, condition: unexplained_data}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
+
+      - alert: BarnabasFileDescriptorsLow
+        expr: |
+          process_open_fds / process_max_fds > 0.6 and barnabas_ready
+        for: 10m
+        labels: {severity: warning, condition: file_descriptors_low}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
+
+      - alert: BarnabasRemoteReadsFailing
+        expr: |
+          increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0 unless on (job, instance)
+          max_over_time(barnabas_remote_storage_failing_seconds[15m]) > 0
+        for: 10m
+        labels: {severity: warning, condition: remote_reads_failing}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot read some remote segments.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotereadsfailing
+
+      - alert: BarnabasDeadLettersDropped
+        expr: |
+          increase(barnabas_share_dead_letters_dropped_total[10m]) > 0
+        for: 1m
+        labels: {severity: warning, condition: dead_letters_dropped}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} archives a share group's records without writing their dead letters.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdeadlettersdropped
+
+      - alert: BarnabasScrubStalled
+        expr: |
+          barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[1h]) == 0
+        for: 15m
+        labels: {severity: warning, condition: scrub_stalled}
+        annotations:
+          summary: >-
+            The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no progress.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasscrubstalled
+
+      - alert: BarnabasCompactionWaiting
+        expr: |
+          barnabas_compaction_waiting_partitions > 0
+        for: 25m
+        labels: {severity: warning, condition: compaction_waiting}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} keeps expired tombstones in {{ $value }} partition(s) for a replica that is behind.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionwaiting
+
+      - alert: BarnabasSelfHealingBlocked
+        expr: |
+          barnabas_self_healing_goals{state="blocked"} > 0
+        for: 10m
+        labels: {severity: info, condition: self_healing}
+        annotations:
+          summary: >-
+            Self-healing cannot continue ({{ $labels.trigger }}).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasselfhealingblocked
+
+      - alert: BarnabasRebuildProposed
+        expr: |
+          barnabas_self_healing_goals{trigger="rebuild", state="proposed"} > 0
+        for: 1m
+        labels: {severity: info, condition: self_healing}
+        annotations:
+          summary: >-
+            The rebuild of lost replicas waits for an operator.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrebuildproposed
+
+      - alert: BarnabasGroupStalled
+        expr: |
+          count by (job, consumergroup, topic) (kafka_consumergroup_lag > 0 and kafka_consumergroup_lag offset 10m > 0 and
+          changes(kafka_consumergroup_current_offset[10m]) == 0 and delta(kafka_consumergroup_lag[10m]) > 0) or sum by (job,
+          consumergroup, topic) (barnabas_consumergroup_stalled_partitions)
+        for: 5m
+        labels: {severity: info, condition: group_behind}
+        annotations:
+          summary: >-
+            Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasgroupstalled
+
+      - alert: BarnabasAuthenticationFailures
+        expr: |
+          rate(kafka_server_socket_server_metrics_failed_authentication_total[5m]) > 0.5
+        for: 10m
+        labels: {severity: info, condition: logins_failing}
+        annotations:
+          summary: >-
+            Clients keep failing to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasauthenticationfailures
 
-      - alert: BarnabasCertificateExpiring
-        expr: barnabas_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 5m
-        labels: {severity: warning}
+      - alert: BarnabasLeadersNotPreferred
+        expr: |
+          kafka_controller_kafkacontroller_preferredreplicaimbalancecount > 0
+        for: 20m
+        labels: {severity: info, condition: leader_not_preferred}
         annotations:
-          summary: "A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days."
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificateexpiring
+          summary: >-
+            {{ $value }} partition(s) of {{ $labels.job }} lack their preferred leader.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleadersnotpreferred
+
+      - alert: BarnabasReassignmentRunning
+        expr: |
+          kafka_server_replicamanager_reassigningpartitions > 0
+        for: 20m
+        labels: {severity: info, condition: reassignment_running}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} leads {{ $value }} partition(s) that are moving.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreassignmentrunning
+
+      - alert: BarnabasDamageFound
+        expr: |
+          increase(barnabas_damage_found_total[1h]) > 0 or increase(barnabas_damage_rebuilt_files_total[1h]) > 0
+        labels: {severity: info, condition: damage_found}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has found damaged data on its disk.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagefound

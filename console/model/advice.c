@@ -43,22 +43,37 @@ void advice_add(char out[TEXT_MAX], const char *format, ...)
     va_end(values);
 }
 
-void advice_print(const char *text, const char *options, FILE *to)
+/* Returns the length of the command, or of its part before an unquoted `stop`. */
+static size_t measure_command(const char *command, const char *stop)
 {
-    bool in_command = false;
     bool in_quotes = false;
-    const char *due = "";
-    for (const char *c = TEXT_SAFE(text); *c != '\0'; fputc(*c++, to)) {
-        if (!in_command) {
-            in_command = starts_with(c, ": barnabas ") || starts_with(c, "`barnabas ");
-            due = in_command ? options : "";
-        } else if (*c == '\'' && (in_quotes || c[-1] != '\\')) {
-            in_quotes = !in_quotes;
-        } else if (!in_quotes && (*c == ';' || *c == '`' || starts_with(c, " -- "))) {
-            fputs(due, to);
-            due = "";
-            in_command = *c == ' ';
+    const char *c = command;
+    for (; *c != '\0' && (in_quotes || (*c != ';' && *c != '`' && !starts_with(c, stop))); c++) {
+        in_quotes ^= *c == '\'' && (in_quotes || c[-1] != '\\');
+    }
+    return (size_t)(c - command);
+}
+
+const char *advice_find_command(const char *text, size_t *size)
+{
+    for (const char *c = text; *c != '\0'; c++) {
+        if (starts_with(c, ": barnabas ") || starts_with(c, "`barnabas ")) {
+            const char *command = strchr(c, 'b');
+            *size = measure_command(command, ";");
+            return command;
         }
     }
-    fputs(due, to);
+    return NULL;
+}
+
+void advice_print(const char *text, const char *options, FILE *to)
+{
+    const char *rest = TEXT_SAFE(text);
+    size_t size;
+    for (const char *c; (c = advice_find_command(rest, &size)) != NULL; rest = c + size) {
+        const char *names = c + measure_command(c, " -- ");
+        fprintf(to, "%.*s%s%.*s", (int)(names - rest), rest, options, (int)(c + size - names),
+                names);
+    }
+    fputs(rest, to);
 }

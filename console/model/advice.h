@@ -17,6 +17,8 @@ char *advice_name(const char *name, char out[TEXT_MAX]);
 /* Appends printf-style text that contains a command, or nothing if it does not fit. A command that
  * is cut short could name another object. */
 void advice_add(char out[TEXT_MAX], const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Returns the first command in `text` and sets `size` to its length, or returns NULL. */
+const char *advice_find_command(const char *text, size_t *size);
 /* Prints sanitized `text`, and adds `options`, such as " -b host:9092", to each command in it. */
 void advice_print(const char *text, const char *options, FILE *to);
 

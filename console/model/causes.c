@@ -311,7 +311,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     }
     struct model_cause *c =
         add_cause(d, fault == DOWN && !worst->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
-                  fault < EVACUATED ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, faults[fault].remedy);
+                  health_condition_of(faults[fault].reason)->severity, faults[fault].remedy);
     text_add(c->what, "broker%s %s %s", text_plural(count), ids,
              count == 1 ? faults[fault].singular : faults[fault].plural);
     add_partition_symptoms(d, fault, c, c->symptoms);
@@ -439,6 +439,17 @@ static void place_blocked_groups(struct diagnosis *d)
     }
 }
 
+/* Leaves `reserved` entries free, so that many causes of one condition cannot hide another. */
+static void add_each_cause(struct diagnosis *d, const struct model_reason *r, int reserved)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES_EACH];
+    int count = health_condition_of(r->id)->describe_each(d->m, r, causes);
+    ASSERT(count <= MODEL_MAX_CAUSES_EACH && d->count + reserved < MODEL_MAX_CAUSES);
+    for (int i = 0; i < count && d->count + reserved < MODEL_MAX_CAUSES; i++) {
+        d->causes[d->count++] = causes[i];
+    }
+}
+
 int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES])
 {
     struct diagnosis d = {.m = m, .causes = out};
@@ -456,7 +467,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
     FOR_EACH(r, reasons, count) {
         const struct health_condition *condition = health_condition_of(r->id);
         if (condition->describe_each != NULL) {
-            d.count += condition->describe_each(m, r, &out[d.count]);
+            add_each_cause(&d, r, (int)(reasons + count - r));
         } else if (condition->describe != NULL) {
             condition->describe(m, add_cause(&d, r->id, r->severity, r->advice));
         } else if (is_hidden(m, r)) {

@@ -13,9 +13,9 @@ enum {
     MODEL_MAX_HEALING_CAUSES = 4,
     MODEL_MAX_BACKUP_CAUSES = 4,
     MODEL_MAX_CONNECTOR_CAUSES = 5,
-    MODEL_MAX_CAUSES = MODEL_MAX_BACKUP_CAUSES + MODEL_MAX_REASONS + MODEL_MAX_HEALING_CAUSES +
-                       MODEL_MAX_GROUP_CAUSES + 2 * MODEL_MAX_DAMAGE_CAUSES +
-                       MODEL_MAX_CONNECTOR_CAUSES
+    MODEL_MAX_CAUSES_EACH = 16, /* For any one condition. */
+    /* Every condition can have one cause. Broker faults and further causes share the rest. */
+    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 32
 };
 
 /* Describes the group's worst partition. Returns false if the group has no known problem. */

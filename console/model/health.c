@@ -16,7 +16,7 @@ enum {
 
 const char *model_reason_name(enum model_reason_id id)
 {
-    return health_condition_of(id)->name;
+    return text_or(health_condition_of(id)->name, "");
 }
 
 bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p)

@@ -1,21 +1,40 @@
-/* The table of health conditions. One row holds everything that the console knows about a
- * condition: its texts, how to detect it, how to describe it, and which view lists its objects. To
- * add a condition, add its id to enum model_reason_id and a row to health_conditions.c. */
+/* The one definition of health. A row has a condition's severity, texts, detection, view and alert
+ * rules. `cluster check` and the overview read the table, and conf/monitoring/alerts.yml and the
+ * end of broker/docs/monitoring.md are generated from it.
+ *
+ * To add a condition, add its id to enum model_reason_id and a row to health_conditions.c, and run
+ * test_console_conditions with REGENERATE=1. Test its alert with a line in FAULTS of
+ * tests/integration/test_prometheus.py. */
 #pragma once
 
 #include "console/model/causes.h"
 
+/* A Prometheus alerting rule. It has the severity of its condition. */
+struct health_alert {
+    const char *name;     /* NULL if the entry is unused. */
+    const char *duration; /* The rule's `for`, such as "5m", or NULL to fire at once. */
+    const char *expr;     /* PromQL. */
+    const char *summary;  /* One sentence, as a Prometheus template. */
+    const char *runbook;  /* One paragraph of Markdown. Links are relative to broker/docs. */
+};
+
+enum { HEALTH_MAX_ALERTS = 4 };
+
 struct health_condition {
-    const char *name;           /* Precedes a view's name in its title, as in "fenced brokers". */
+    const char *key; /* Identifies the condition in JSON, alerts and recordings. Never change it. */
     enum model_health severity; /* OK means that the condition is only a notice. */
     const char *what;           /* A plural label, such as "brokers fenced". */
-    const char *cause;
-    const char *advice;
+    const char *cause;          /* The explanation. */
+    const char *advice;         /* advice.h has the syntax of commands. */
+
+    struct health_alert alerts[HEALTH_MAX_ALERTS];
+    const char *no_alert; /* If there is no alert, a sentence that says why. */
 
     /* The view that lists the affected objects, or NULL. It shows only those that the predicates
      * below select, unless `unfiltered` is set. */
     const char *view;
     bool unfiltered;
+    const char *name; /* Precedes the view's name in its title, as in "fenced brokers", or NULL. */
 
     /* The condition holds if it affects any object. Each of these functions may be NULL.
      * of_partition is not called for a partition that is in sync and has its preferred leader. */
@@ -33,7 +52,7 @@ struct health_condition {
     bool is_symptom;
     /* Writes `what` and `symptoms` of the one cause, whose other fields are already set. */
     void (*describe)(const struct model *m, struct model_cause *out);
-    /* Writes several causes and returns their number. MODEL_MAX_CAUSES must allow for them. */
+    /* Writes up to MODEL_MAX_CAUSES_EACH causes, the worst first, and returns their number. */
     int (*describe_each)(const struct model *m, const struct model_reason *r,
                          struct model_cause *out);
 };

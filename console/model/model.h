@@ -100,7 +100,8 @@ enum {
                            1u << MODEL_TOKENS | 1u << MODEL_POLICIES
 };
 
-/* Health conditions that the console reports, most severe first. */
+/* Health conditions, most severe first. Each has a row in health_conditions.c. The numbers are
+ * never stored, so a new condition can be inserted anywhere. */
 enum model_reason_id {
     MODEL_REASON_NONE,
     MODEL_REASON_UNREACHABLE, /* No broker responds, so the cluster snapshot is stale. */
@@ -109,15 +110,18 @@ enum model_reason_id {
     MODEL_REASON_NO_QUORUM,
     MODEL_REASON_CONFLICT,     /* Followers keep committed records that their leader lacks. */
     MODEL_REASON_UNREPAIRABLE, /* Damaged ranges have no intact copy within reach. */
+    MODEL_REASON_LEADER_RECOVERY,
     MODEL_REASON_DIR_FAILED,
     MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
     MODEL_REASON_FENCED,
     MODEL_REASON_UNRESPONSIVE, /* Brokers are listed as up but do not respond. */
+    MODEL_REASON_METADATA_LAG,
     MODEL_REASON_DISK_FULL,
     MODEL_REASON_SLOW_BROKER,
     MODEL_REASON_SLOW_DISK,
     MODEL_REASON_SLOW_FOLLOWER, /* Brokers lag as followers, but are still in the ISR. */
-    MODEL_REASON_AT_MIN_ISR,    /* Under-replicated partitions are exactly at min ISR. */
+    MODEL_REASON_LINK_DOWN,
+    MODEL_REASON_AT_MIN_ISR, /* Under-replicated partitions are exactly at min ISR. */
     MODEL_REASON_OUT_OF_SYNC,
     MODEL_REASON_REPAIRING, /* Damaged ranges are being copied from other replicas. */
     MODEL_REASON_VOTER_UNRESPONSIVE,
@@ -130,10 +134,17 @@ enum model_reason_id {
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
-    MODEL_REASON_SPACE_WAIT,   /* Moves or restores do not fit on a disk. */
-    MODEL_REASON_CLOCK,        /* The wall clocks of nodes are in doubt. */
-    MODEL_REASON_UNEXPLAINED,  /* Set-aside items may be the last copy of their records. */
-    MODEL_REASON_OVER_POLICY,  /* Topics use more disk space than their policy's total. */
+    MODEL_REASON_LOST_RECORDS,
+    MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
+    MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
+    MODEL_REASON_CLIENT_MEMORY,
+    MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
+    MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
+    MODEL_REASON_FILE_DESCRIPTORS,
+    MODEL_REASON_REMOTE_READS,
+    MODEL_REASON_DEAD_LETTERS,
+    MODEL_REASON_SCRUB_STALLED,
+    MODEL_REASON_COMPACTION_WAIT,
     MODEL_REASON_CONNECT_UNAVAILABLE,
     MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -142,10 +153,12 @@ enum model_reason_id {
     MODEL_REASON_INTERRUPTED,  /* A change in this user's journal is unfinished. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
-    MODEL_REASON_IDLE,     /* Brokers are evacuated or empty. */
+    MODEL_REASON_FAILED_LOGINS,
+    MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
+    MODEL_REASON_DAMAGE_FOUND,
     MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT

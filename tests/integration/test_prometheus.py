@@ -33,6 +33,12 @@ AFTER_A_CRASH = {'NodeDown', 'BrokerFenced', 'UnderReplicated', 'UnderMinIsr', '
 DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
 # For each alert that a crash does not cause: {series: (healthy values, faulty values)}, as START+STEP per minute.
 FAULTS = {
+    'ClusterDown': {'up{job="barnabas"}': ('1+0', '0+0')},
+    'DiskFull': {'barnabas_log_dir_free_bytes': ('5+0', '0+0')},
+    'DamageRepairing': {'barnabas_damaged_ranges{state="repairing"}': ('0+0', '1+0')},
+    'VoterLagging': {'kafka_server_raft_metrics_high_watermark': ('9+120', '9+120'), 'kafka_server_raft_metrics_log_end_offset': ('0+120', '0+0')},
+    'LeadersNotPreferred': {'kafka_controller_kafkacontroller_preferredreplicaimbalancecount': ('0+0', '1+0')},
+    'ReassignmentRunning': {'kafka_server_replicamanager_reassigningpartitions': ('0+0', '1+0')},
     'NodeNotReady': {'barnabas_ready': ('1+0', '0+0')},
     'DeadLettersDropped': {'barnabas_share_dead_letters_dropped_total': ('5+0', '5+1')},
     'NoActiveController': {'kafka_controller_kafkacontroller_activecontrollercount': ('1+0', '0+0')},
@@ -112,6 +118,7 @@ class Prometheus(unittest.TestCase):
         deadline = time.monotonic() + 90
         while True:
             firing = {row['metric']['alertname'].removeprefix('Barnabas') for row in self.query('ALERTS{alertstate="firing"}')}
+            firing.discard('LeadersNotPreferred')  # Leaders return up to five minutes after their broker.
             if firing - DEPENDING_ON_THE_HOST == expected or time.monotonic() > deadline:
                 return self.assertEqual(firing - DEPENDING_ON_THE_HOST, expected)
             time.sleep(0.2)
@@ -269,7 +276,7 @@ class Prometheus(unittest.TestCase):
             self.assertIn(name.removesuffix('_bucket'), DOCUMENTED)
         tests = [{'name': alert, 'interval': '1m',
                   'input_series': [{'series': name, 'values': values[faulty] + 'x30'} for name, values in series.items()],
-                  'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing"})', 'eval_time': '30m',
+                  'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing", alertname!="BarnabasNodeDown"})', 'eval_time': '30m',
                                         'exp_samples': [{'labels': '{alertname="Barnabas%s"}' % alert, 'value': 1}] * faulty}]}
                  for alert, series in [*FAULTS.items(), *REDUCED_FAULTS.items()] for faulty in (0, 1)]
         subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)

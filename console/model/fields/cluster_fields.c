@@ -1,6 +1,7 @@
 /* The fields of the snapshot itself, and of its settings, quorum, health and events. See rows.h for
  * the notation. */
-#include "console/model/causes.h"
+#include "console/model/advice.h"
+#include "console/model/health_conditions.h"
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/group_causes.h"
@@ -23,6 +24,17 @@ static struct field_value list_causes(const struct field_source *at)
 {
     struct model_cause *causes = arena_array(at->arena, MODEL_MAX_CAUSES, sizeof *causes);
     return value_list(causes, model_causes(at->model, causes));
+}
+
+static struct field_value list_commands(const struct field_source *at)
+{
+    const struct model_cause *cause = at->item;
+    struct field_value commands = {0};
+    size_t size;
+    for (const char *c = cause->remedy; (c = advice_find_command(c, &size)) != NULL; c += size) {
+        value_append(at->arena, &commands)->text = arena_printf(at->arena, "%.*s", (int)size, c);
+    }
+    return commands;
 }
 
 static struct field_value list_reasons(const struct field_source *at)
@@ -150,23 +162,30 @@ struct field_table event_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct model_cause
+GETTER(get_cause_key, health_condition_of(it->reason)->key)
 GETTER(get_cause_severity, model_severity_name(it->severity))
 GETTER(get_cause_description, it->what)
 GETTER(get_cause_symptoms, it->symptoms)
 GETTER(get_cause_remedy, it->remedy)
 static struct field_table cause_fields = TABLE(
+    {DERIVED(get_cause_key), JSON("key", TEXT, "The key of the underlying condition")},
     {DERIVED(get_cause_severity), JSON("severity", TEXT, "That of the worst finding")},
     {DERIVED(get_cause_description), JSON("description", TEXT, "The cause")},
     {DERIVED(get_cause_symptoms), JSON("symptoms", TEXT, "Its effects")},
     {DERIVED(get_cause_remedy), JSON("remedy", TEXT, "A suggested action")},
+    {DERIVED(list_commands), JSON("commands", VALUES,
+        "The shell commands in `remedy`, without connection options. It says when each applies")},
     {MEMBER(group), JSON("group", TEXT, "The affected group, if any")},
 );
 #undef OWNER
 
 #define OWNER struct model_reason
+GETTER(get_reason_key, health_condition_of(it->id)->key)
 GETTER(get_reason_severity, model_severity_name(it->severity))
 GETTER(get_reason_count, it->count != 0 ? it->count : MODEL_NONE)
 static struct field_table reason_fields = TABLE(
+    {DERIVED(get_reason_key), JSON("key", TEXT,
+        "The stable key of the [condition](../../broker/docs/monitoring.md#health-conditions)")},
     {DERIVED(get_reason_severity), JSON("severity", TEXT,
         "`critical`, `warning`, `notice` (informational) or `unknown` (the data could not be "
         "read)")},

@@ -185,7 +185,7 @@ void recording_encode(const struct model *m, struct bytes *out)
     }
     put_varint(&c, (uint64_t)m->taken_ms);
     for (int id = 0; id < MODEL_REASON_COUNT; id++) {
-        const char *label = health_condition_of((enum model_reason_id)id)->what;
+        const char *label = health_condition_of((enum model_reason_id)id)->key;
         if (m->since_ms[id] > 0) {
             put_varint(&c, (uint64_t)m->since_ms[id]);
             put_bytes(&c, label, strlen(label));
@@ -351,7 +351,9 @@ enum err recording_decode(const uint8_t *data, size_t size, const struct model *
         size_t label_size = 0;
         const char *label = get_bytes(&c, &label_size);
         for (int id = 0; id < MODEL_REASON_COUNT; id++) {
-            if (strcmp(label, health_condition_of((enum model_reason_id)id)->what) == 0) {
+            const struct health_condition *row = health_condition_of((enum model_reason_id)id);
+            /* Release 0.10.0 recorded `what`. */
+            if (strcmp(label, row->key) == 0 || strcmp(label, row->what) == 0) {
                 m->since_ms[id] = since_ms;
             }
         }

@@ -170,6 +170,12 @@ unit_test(test_console_connector_secrets
   SOURCES test_console_connector_secrets.c
   USES console_model PkgConfig::JANSSON)
 
+unit_test(test_console_conditions
+  SOURCES test_console_conditions.c
+  USES console_model secrets base)
+set_source_files_properties(test_console_conditions.c PROPERTIES
+  COMPILE_DEFINITIONS SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
 unit_test(test_console_fields
   SOURCES test_console_fields.c
   USES console_app console_views console_term console_model secrets base)
