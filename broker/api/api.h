@@ -105,6 +105,7 @@ struct api_context {
     /* Handles SaslHandshake and SaslAuthenticate, which change the state of the connection. */
     void (*authenticate)(void *ctx, struct request *request);
     void (*ping)(void *ctx, struct request *request); /* Handles the private Ping API. */
+    void (*relay)(struct request *request);           /* Handles the private Relay API. */
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */
@@ -245,6 +246,10 @@ struct api_range {
 
 /* A broker forwards an API_FORWARDED request to the active controller in an Envelope (KIP-590). */
 enum { API_IN_ENVELOPE = 4, API_FORWARDED = API_BROKER | API_CONTROLLER | API_IN_ENVELOPE };
+/* Every node serves an API_RELAYED request itself, and a broker also relays it to any voter
+ * (forwarding/relay.h). The API must be read-only. A controller listener runs the handler even
+ * while api->quorum, api->replicas and api->groups are NULL. */
+enum { API_IN_RELAY = 8, API_RELAYED = API_BROKER | API_CONTROLLER | API_IN_RELAY };
 
 /* When a request may start while earlier requests of its connection are unfinished. Kafka handles
  * a connection's requests one at a time, and clients rely on a request seeing everything that the
@@ -262,7 +267,7 @@ enum api_order {
 
 struct api_row {
     int16_t key;
-    int listeners; /* The api_listener kinds that serve this API, as a mask, or API_FORWARDED. */
+    int listeners; /* A mask of enum api_listener, or API_FORWARDED or API_RELAYED. */
     enum api_order order;
     void (*handle)(struct request *request);
     struct access_check access[ACCESS_CHECKS_MAX];

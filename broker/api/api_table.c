@@ -71,7 +71,7 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_DELETE_ACLS, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
-    {WIRE_DESCRIBE_CONFIGS, API_BROKER | API_CONTROLLER, API_SERIAL, api_describe_configs,
+    {WIRE_DESCRIBE_CONFIGS, API_RELAYED, API_SERIAL, api_describe_configs,
      {EACH(DESCRIBE_CONFIGS, TOPIC, "resources", "results", .decide = access_describe_config)}},
     {WIRE_ALTER_CONFIGS, API_FORWARDED, API_SERIAL, api_alter_configs,
      {EACH(ALTER_CONFIGS, TOPIC, "resources", "responses", .decide = access_replace_config,
@@ -195,7 +195,7 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_SKIP_DAMAGE, API_BROKER, API_SERIAL, api_skip_damage,
      {WHOLE(DELETE, TOPIC, "topic", .audit = true)}},
-    {WIRE_DESCRIBE_STATISTICS, API_BROKER, API_SERIAL, api_describe_statistics, {IN_HANDLER}},
+    {WIRE_DESCRIBE_STATISTICS, API_RELAYED, API_SERIAL, api_describe_statistics, {IN_HANDLER}},
     {WIRE_PING, API_CONTROLLER, API_INDEPENDENT, api_ping, {CLUSTER(CLUSTER_ACTION)}},
     {WIRE_DESCRIBE_SELF_HEALING, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(DESCRIBE)}},
@@ -236,6 +236,7 @@ static const struct api_row rows[] = {
     {WIRE_INSPECT_STRAY, API_BROKER, API_SERIAL, api_inspect_stray, {CLUSTER(ALTER)}},
     {WIRE_ADOPT_TOPIC, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_RELAY, API_BROKER, API_SERIAL, api_relay, {CLUSTER(DESCRIBE)}},
 };
 /* clang-format on */
 

@@ -45,7 +45,8 @@ enum kafka_error request_decode_header(struct request *request, struct wire_in *
         bool is_unsupported = error == ERR_UNSUPPORTED && wire_api_of(header->api_key) != NULL;
         return is_unsupported ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_REQUEST;
     }
-    int route = request->envelope != NULL ? API_IN_ENVELOPE : (int)request->context.listener;
+    int route =
+        request->envelope != NULL ? API_IN_ENVELOPE | API_IN_RELAY : (int)request->context.listener;
     if (row == NULL || !(row->listeners & route)) {
         err_set(why, "API key %d is not served on listener %s", header->api_key,
                 request->context.listener_name);

@@ -111,6 +111,11 @@ void api_quorum_call(struct request *request)
     quorum_submit(request->api->quorum, call);
 }
 
+void api_relay(struct request *request)
+{
+    request->api->relay(request);
+}
+
 void api_ping(struct request *request)
 {
     request->api->ping(request->api->ctx, request);

@@ -121,6 +121,7 @@ void api_group_call_with_topics(struct request *request);
 void api_streams_group_heartbeat(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
+void api_relay(struct request *request);
 void api_ping(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
 void api_change_delegation_token(struct request *request);

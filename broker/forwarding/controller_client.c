@@ -14,6 +14,7 @@
 #include "broker/env/client_job.h"
 #include "broker/forwarding/envelope.h"
 #include "broker/forwarding/node_config_check.h"
+#include "broker/forwarding/relay.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"
@@ -296,6 +297,7 @@ void controller_client_close(struct controller_client *client)
     for (size_t i = 0; i < client->conn_count; i++) {
         node_client_free(client->conns[i].peer);
     }
+    RELEASE_AND_NULL(relay_free, client->relay);
     MEM_FREE_AND_NULL(client->conns);
     client->conn_count = client->conn_capacity = 0;
 }
@@ -326,7 +328,7 @@ static struct client_request build_request(struct pending_call *pending, int64_t
         return request;
     }
     if (pending->envelope == NULL) {
-        pending->envelope = envelope_wrap(outer, &pending->arena);
+        pending->envelope = envelope_wrap(outer->client, &pending->arena);
     }
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }

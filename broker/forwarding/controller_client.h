@@ -16,6 +16,7 @@ struct controller_client {
     struct controller_connection *conns;
     size_t conn_count;
     size_t conn_capacity;
+    struct relay *relay; /* NULL until the first Relay request. */
 };
 
 /* These implement the controller callbacks of struct api_context. `ctx` is the client. Cancelling

@@ -23,9 +23,8 @@ static struct wire_bytes address_of(const char *host, struct arena *arena)
     return (struct wire_bytes){bytes, v6 ? 16 : 4};
 }
 
-struct envelope_request *envelope_wrap(const struct api_call *call, struct arena *arena)
+struct envelope_request *envelope_wrap(const struct request *client, struct arena *arena)
 {
-    const struct request *client = call->client;
     ASSERT(client != NULL && client->frame != NULL);
     struct envelope_request *envelope = arena_alloc(arena, sizeof *envelope);
     envelope->request_data = (struct wire_bytes){client->frame->data, (int32_t)client->frame->size};

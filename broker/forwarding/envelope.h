@@ -6,10 +6,11 @@
 
 struct api_call;
 struct envelope_response;
+struct request;
 
-/* Builds the Envelope for call->client, which must be set. The result is allocated from `arena` and
+/* Builds the Envelope for a client's request. The result is allocated from `arena` and
  * points into the client's frame. */
-struct envelope_request *envelope_wrap(const struct api_call *call, struct arena *arena);
+struct envelope_request *envelope_wrap(const struct request *client, struct arena *arena);
 /* Decodes the embedded response into call->response, allocating from call->arena. Returns
  * KAFKA_NONE, the Envelope's own error code, or UNKNOWN_SERVER_ERROR if the embedded response is
  * malformed. The caller should retry after NOT_CONTROLLER. */

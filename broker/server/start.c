@@ -6,6 +6,7 @@
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
+#include "broker/forwarding/relay.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/replica/set_aside_review.h"
 #include "broker/rpc/batch.h"
@@ -488,6 +489,7 @@ static void init_api(struct broker *broker)
         .controller_client = &broker->controller_client,
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
+        .relay = relay_handle,
         .ping = failure_detector_handle_ping,
         .ctx = broker,
     };

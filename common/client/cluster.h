@@ -75,8 +75,9 @@ enum err cluster_new(const char *bootstrap, const struct cluster_options *option
 void cluster_free(struct cluster *c);
 
 enum cluster_target_kind {
-    CLUSTER_ANY,        /* the connected broker with the fewest in-flight requests */
-    CLUSTER_BROKER,     /* the broker with ID `broker_id` */
+    CLUSTER_ANY,    /* the connected broker with the fewest in-flight requests */
+    CLUSTER_BROKER, /* the broker with ID `broker_id` */
+    CLUSTER_NODE, /* the broker or voter `broker_id`; only for the console's admin_client_send() */
     CLUSTER_COORDINATOR /* the coordinator of `group` */
 };
 
@@ -94,6 +95,11 @@ static inline struct cluster_target cluster_any(void)
 static inline struct cluster_target cluster_broker(int32_t broker_id)
 {
     return (struct cluster_target){CLUSTER_BROKER, broker_id, NULL};
+}
+
+static inline struct cluster_target cluster_node(int32_t node_id)
+{
+    return (struct cluster_target){CLUSTER_NODE, node_id, NULL};
 }
 
 static inline struct cluster_target cluster_coordinator(const char *group)

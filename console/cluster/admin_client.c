@@ -14,10 +14,12 @@
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/relay.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/update_features.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/cluster/relayed_request.h"
 #include "console/cluster/responses/response_limits.h"
 
 /* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
@@ -26,7 +28,19 @@ enum { MAX_FRAME_BYTES = 64 << 20 };
 
 /* A broker forwards some requests, and holds them while their destination is down. That blocks all
  * later responses on the connection, so each destination has its own connections. */
-enum destination { TO_CONTROLLER, TO_SHARE_COORDINATOR, DESTINATIONS };
+enum { MAX_ROUTES = 16 };
+enum destination {
+    TO_CONTROLLER,
+    TO_SHARE_COORDINATOR,
+    TO_FIRST_VOTER,
+    DESTINATIONS = TO_FIRST_VOTER + MAX_ROUTES
+};
+
+/* How the requests for one voter are relayed. */
+struct relay_route {
+    int32_t voter_id;
+    size_t first_broker; /* An index into cluster_brokers(). A failure advances it. */
+};
 
 struct admin_client {
     uv_loop_t *loop;
@@ -34,6 +48,9 @@ struct admin_client {
     struct net *net;
     struct cluster *cluster;
     struct cluster *forwarded[DESTINATIONS]; /* NULL until the first such request. */
+    struct relay_route routes[MAX_ROUTES];
+    int route_count;
+    struct list relayed; /* Of struct relayed_request. */
     char *bootstrap;
     struct connection_options *connection;
     uint32_t max_response_bytes;
@@ -57,6 +74,24 @@ struct queued_request {
     struct client_request request; /* Each delay is deducted from its timeout. */
     bool is_in_flight;
 };
+
+struct relayed_request {
+    struct list link;
+    struct arena arena;
+    struct admin_client *client;
+    struct client_request request; /* Its timeout is that of one attempt. */
+    struct relay_request body;
+    int route;
+    size_t broker_index;
+    int attempts_left;
+};
+
+static void free_relayed(struct relayed_request *relayed)
+{
+    list_remove(&relayed->link);
+    arena_free(&relayed->arena);
+    mem_free(relayed);
+}
 
 static int64_t now_ms(const struct admin_client *a)
 {
@@ -197,6 +232,7 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     a->defer_timer.data = a;
     a->open_handles = 3;
     list_init(&a->queue);
+    list_init(&a->relayed);
     list_init(&a->probes);
     *out = a;
     return ERR_NONE;
@@ -249,6 +285,9 @@ void admin_client_free(struct admin_client *a)
     net_free(a->net);
     LIST_FOREACH(node, &a->queue) {
         mem_free(CONTAINER_OF(node, struct queued_request, link));
+    }
+    LIST_FOREACH_ENTRY(relayed, &a->relayed, struct relayed_request, link) {
+        free_relayed(relayed);
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
     uv_close((uv_handle_t *)&a->queue_timer, on_closed_handle);
@@ -419,10 +458,9 @@ static struct cluster **forwarding_slot(struct admin_client *a, int16_t api_key)
 }
 
 static struct cluster *cluster_for(struct admin_client *a, struct cluster_target target,
-                                   int16_t api_key)
+                                   struct cluster **slot)
 {
     struct err_text text;
-    struct cluster **slot = forwarding_slot(a, api_key);
     if (slot == NULL) {
         return a->cluster;
     }
@@ -448,6 +486,72 @@ static struct cluster *cluster_for(struct admin_client *a, struct cluster_target
     return *slot;
 }
 
+static void attempt_relay(struct relayed_request *relayed);
+
+static void on_relayed(void *ctx, const struct client_result *received)
+{
+    struct relayed_request *relayed = ctx;
+    struct client_result result =
+        relayed_request_decode(&relayed->request, received, &relayed->arena);
+    if (result.error != ERR_NONE && result.error != ERR_ACCESS &&
+        result.kafka_error != KAFKA_UNSUPPORTED_VERSION) {
+        relayed->client->routes[relayed->route].first_broker = relayed->broker_index + 1;
+        if (--relayed->attempts_left > 0) {
+            attempt_relay(relayed);
+            return;
+        }
+    }
+    relayed->request.done(relayed->request.ctx, &result);
+    free_relayed(relayed);
+}
+
+static bool is_ready_to_relay(const struct admin_client *a, int32_t broker)
+{
+    const struct client_conn *conn = cluster_conn(a->cluster, broker);
+    int16_t min, max;
+    return conn != NULL && client_conn_range(conn, WIRE_RELAY, &min, &max);
+}
+
+static void attempt_relay(struct relayed_request *relayed)
+{
+    struct admin_client *a = relayed->client;
+    size_t count = 0;
+    const struct cluster_node *brokers = cluster_brokers(a->cluster, &count);
+    size_t first = a->routes[relayed->route].first_broker;
+    int skipped =
+        FIND_INDEX(i, (int)count, is_ready_to_relay(a, brokers[(first + (size_t)i) % count].id));
+    relayed->broker_index = first + (size_t)MAX(skipped, 0);
+    struct cluster_target target =
+        skipped >= 0 ? cluster_broker(brokers[relayed->broker_index % count].id) : cluster_any();
+    struct client_request request = client_request_of(
+        WIRE_RELAY, &relayed->body, relayed->request.timeout_ms, on_relayed, relayed);
+    cluster_send(cluster_for(a, target, &a->forwarded[TO_FIRST_VOTER + relayed->route]), target,
+                 &request, now_ms(a));
+    arm_timer(a);
+}
+
+static void start_relay(struct admin_client *a, int32_t voter_id,
+                        const struct client_request *request)
+{
+    enum { ATTEMPTS = 2, MAX_ATTEMPT_MS = 6000 };
+    int route = FIND_INDEX(i, MIN(a->route_count, MAX_ROUTES), a->routes[i].voter_id == voter_id);
+    if (route < 0) {
+        route = a->route_count++ % MAX_ROUTES;
+        a->routes[route].voter_id = voter_id;
+    }
+    struct relayed_request *relayed =
+        MEM_NEW(struct relayed_request, .client = a, .request = *request, .route = route,
+                .attempts_left = ATTEMPTS);
+    relayed->request.timeout_ms = MIN(request->timeout_ms / ATTEMPTS + 1, MAX_ATTEMPT_MS);
+    /* The broker gives up first, so that its response tells which node is silent. */
+    relayed->body =
+        (struct relay_request){.node_id = voter_id,
+                               .timeout_ms = (int32_t)relayed->request.timeout_ms * 4 / 5,
+                               .request_data = relayed_request_encode(request, &relayed->arena)};
+    list_push(&a->relayed, &relayed->link);
+    attempt_relay(relayed);
+}
+
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
@@ -459,10 +563,21 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
         uv_timer_start(&a->queue_timer, on_queue_timer, 0, 0);
         return;
     }
+    if (target.kind == CLUSTER_NODE) {
+        size_t count = 0;
+        const struct cluster_node *nodes = cluster_brokers(a->cluster, &count);
+        if (!cluster_uses_controller_endpoints(a->cluster) &&
+            !ARRAY_ANY(node, nodes, count, node->id == target.broker_id)) {
+            start_relay(a, target.broker_id, request);
+            return;
+        }
+        target.kind = CLUSTER_BROKER;
+    }
     if (target.kind == CLUSTER_COORDINATOR) {
         cluster_forget_coordinator(a->cluster, target.group);
     }
-    cluster_send(cluster_for(a, target, request->api_key), target, request, now_ms(a));
+    cluster_send(cluster_for(a, target, forwarding_slot(a, request->api_key)), target, request,
+                 now_ms(a));
     arm_timer(a);
 }
 

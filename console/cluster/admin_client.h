@@ -27,7 +27,15 @@ void admin_client_free(struct admin_client *a);
  * coordinators are looked up for every request, because they may have moved.
  *
  * Queries that need the controller use separate connections, so that they cannot block other
- * requests. A request that reads the object store is repeated while the broker is busy. */
+ * requests. A request that reads the object store is repeated while the broker is busy.
+ *
+ * The target cluster_node(N) is for the APIs that the broker's table marks API_RELAYED, and needs
+ * an earlier Metadata or DescribeCluster response. If that lists N, the request is sent directly.
+ * Otherwise a broker relays it to voter N, on a connection for that voter alone; if that fails, a
+ * second broker tries. This needs DESCRIBE on the cluster, but no quorum. The broker section of
+ * DescribeStatistics has the `voter_ids`. A relayed request fails with ERR_UNSUPPORTED if a node
+ * runs Apache Kafka or 0.10.0. If `kafka_error` is set, the relaying broker has responded, and
+ * ERR_TIMEOUT or ERR_UNREACHABLE means that it cannot reach N. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
 /* Calls `callback` after a delay, unless the client is freed first. Only one call may be pending.

@@ -132,6 +132,20 @@ static void note_versions(struct poll *p, struct statistics_source *s,
     s->security_version = r->security_version;
 }
 
+static void note_voters(struct poll *p, const struct describe_statistics_response_broker *r)
+{
+    if (r->voter_ids.count == 0) {
+        return; /* Release 0.10.0 does not list them. */
+    }
+    p->controller_only_count = 0;
+    FOR_EACH_ITEM(id, r->voter_ids) {
+        if (*id >= 0 && model_find_broker(p->draft, *id) == NULL &&
+            p->controller_only_count < (int)ARRAY_LENGTH(p->controller_only_ids)) {
+            p->controller_only_ids[p->controller_only_count++] = *id;
+        }
+    }
+}
+
 /* Applies one page. A new section of the response is added here and in wanted_sections(). */
 static void apply_sections(struct poll *p, struct statistics_source *s, struct model_broker *b,
                            const struct describe_statistics_response *r, int64_t now_ms)
@@ -142,6 +156,7 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
             events != s->damage_events) {
             p->statistics.changed_parts |= 1u << MODEL_LOG_DIRS;
         }
+        note_voters(p, r->broker);
         s->has_log_dirs = true;
         apply_broker_statistics(p->draft, b, r, now_ms);
     }

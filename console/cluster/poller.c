@@ -637,6 +637,11 @@ static void transmit_call(struct call *c)
     r.min_version = c->min_version;
     r.max_version = c->max_version;
     poll_count_request(c->poll, c->broker);
+    if (ARRAY_CONTAINS(c->poll->controller_only_ids, c->poll->controller_only_count, c->broker) &&
+        model_find_broker(c->poll->draft, c->broker) == NULL) {
+        admin_client_send(c->poll->client, cluster_node(c->broker), &r);
+        return;
+    }
     admin_client_send(poll_route_call(c, &r),
                       c->destination == ANY_BROKER ? cluster_any() : cluster_broker(c->destination),
                       &r);

@@ -126,6 +126,10 @@ struct poll {
     size_t listed_capacity;
     int64_t groups_sent_ms; /* When this poll requested committed offsets, as Unix time. */
     int32_t forwarder;      /* The node that receives requests for the controller, or ANY_BROKER. */
+    /* The voters that are not brokers, from the latest broker section of DescribeStatistics, which
+     * needs no quorum. poll_call_new() accepts them as `broker`; see cluster_node(). */
+    int32_t controller_only_ids[16];
+    int controller_only_count;
     uint64_t metadata_sent_ms;
     bool skipped_metadata;   /* This poll did so because the brokers had reported no change. */
     uint64_t metadata_round; /* The last poll that received Metadata. */

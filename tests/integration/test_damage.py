@@ -22,6 +22,7 @@ from tests.support.record_batch_builder import batch_of
 pytestmark = pytest.mark.needs('kcat')
 CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE, INCONSISTENT_TOPIC_ID = 2, 1, 103
 SKIP_DAMAGE, DESCRIBE_STATISTICS = 20000, 20001
+RELAY = 20029
 POLICIES = {20014, 20015}
 BLOCKS = {20016, 20017}
 SET_ASIDE = {20019, 20020, 20021}
@@ -120,7 +121,7 @@ class OneReplica(DamageTest):
             return conn.request(SKIP_DAMAGE, 0, b'\0' + name + topic_id + struct.pack('>iqq?b', 0, first_offset, next_offset, True, 0)).take('bih')[2]
 
         with Conn(self.leader().address) as conn:
-            self.assertEqual(advertised(b'barnabas') - advertised(b'librdkafka'), {SKIP_DAMAGE, DESCRIBE_STATISTICS} | POLICIES | SET_ASIDE | BLOCKS | SELF_HEALING | BACKUPS | ADOPTION)
+            self.assertEqual(advertised(b'barnabas') - advertised(b'librdkafka'), {RELAY, SKIP_DAMAGE, DESCRIBE_STATISTICS} | POLICIES | SET_ASIDE | BLOCKS | SELF_HEALING | BACKUPS | ADOPTION)
             with open(files_of(self.leader(), PARTITION, 'partition.metadata')[0]) as file:
                 topic_id = base64.urlsafe_b64decode(file.read().split()[-1] + '==')
             self.assertEqual(skip_error(bytes(16), 100, 110), INCONSISTENT_TOPIC_ID)

@@ -216,6 +216,10 @@ void statistics_begin_broker(struct statistics_call *call)
     out->doubted_clocks.count = api->statistics.doubted_clock_count;
     out->sees_other_history = api->quorum != NULL && (quorum_refuses_peers(api->quorum) ||
                                                       quorum_rejects_requests(api->quorum));
+    const struct quorum_voter_set *set = quorum_voters(api->quorum);
+    FOR_EACH(voter, set->voters, set->count) {
+        *API_APPEND(request, out->voter_ids) = voter->id;
+    }
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);

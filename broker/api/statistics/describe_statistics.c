@@ -121,7 +121,9 @@ static bool is_full(const struct statistics_call *call)
 static bool step_section(struct statistics_call *call, const struct section *section)
 {
     const struct describe_statistics_request *body = call->request->body;
+    /* Partitions and groups, the paged sections, are served only on broker listeners. */
     if (!(body->sections & section->bit) ||
+        (section->is_paged && call->request->context.listener == API_CONTROLLER) ||
         (section->is_paged && (call->cursor.finished_sections & section->bit))) {
         return false;
     }
@@ -161,6 +163,10 @@ void api_describe_statistics(struct request *request)
     if (body->max_entries < 0) {
         api_respond_error(request, KAFKA_INVALID_REQUEST,
                           "max_entries is negative; use 0 for the broker's limit");
+        return;
+    }
+    if (request->api->quorum == NULL) {
+        api_respond_error(request, KAFKA_BROKER_NOT_AVAILABLE, "the node is starting; retry later");
         return;
     }
     struct statistics_call *call = arena_alloc(&request->arena, sizeof *call);

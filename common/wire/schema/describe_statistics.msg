@@ -105,6 +105,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       time_ms int64 0-  # The Unix time of the newest one, or 0 if its event is gone.
       text string 0-  # Describes the newest one, with a topic if the caller may DESCRIBE it.
     history_sequence int64 0- tag 10341 0-  # last_sequence of DescribeHistory, or 0 without a history.
+    voter_ids []int32 0- tag 10350 0-  # The voters that this node knows, also without a quorum.
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
@@ -231,3 +232,6 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       bytes_out int64 0-
       records_in int64 0-
       records_out int64 0-
+
+  # Section 256: the node's metrics, in the Prometheus text format. Empty unless it is requested.
+  metrics bytes 0- tag 10351 0-
