@@ -9,6 +9,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/clock.h"
+#include "console/model/shared_topics.h"
 
 /* Special values of the ReplicaId field in a ListOffsets request. */
 enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 };
@@ -64,7 +65,7 @@ static void request_offsets_for_time(struct poll *p, const struct list_offsets_b
 
 static uint8_t *mark_of(const struct poll *p, const struct model_partition *part)
 {
-    size_t first = p->sampling.first_marks[part->topic - p->draft->topics];
+    size_t first = p->sampling.first_marks[model_topic_index(p->draft, part)];
     return &p->sampling.marks[first + (size_t)(part - part->topic->partitions)];
 }
 
@@ -78,15 +79,16 @@ static void select_in_turn(struct poll *p, struct rotation *rotation, size_t cou
                            bool only_active)
 {
     uint32_t *costs = mem_array(count + 1, sizeof *costs);
-    size_t at = 0;
+    bool has_costs = false;
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
-        for (int j = 0; j < t->partition_count; j++, at++) {
-            const struct model_partition *part = &t->partitions[j];
-            costs[at] = !t->is_idle && !model_partition_is_reported(part) &&
-                        (!only_active || is_active(part));
+        FOR_EACH(part, t->partitions, model_active_count(t)) {
+            if (!model_partition_is_reported(part) && (!only_active || is_active(part))) {
+                costs[mark_of(p, part) - p->sampling.marks] = 1;
+                has_costs = true;
+            }
         }
     }
-    rotation_select(rotation, costs, count, poll_budget(p), p->sampling.marks,
+    rotation_select(rotation, costs, has_costs ? count : 0, poll_budget(p), p->sampling.marks,
                     MARK_REPLICAS | MARK_WATERMARKS);
     mem_free(costs);
 }

@@ -32,7 +32,7 @@ static int by_position(const void *a, const void *b)
 {
     const struct model_partition *x = *(const struct model_partition *const *)a;
     const struct model_partition *y = *(const struct model_partition *const *)b;
-    return x->topic != y->topic ? (int)(x->topic - y->topic) : (int)(x - y);
+    return x->topic != y->topic ? strcmp(x->topic->name, y->topic->name) : (int)(x - y);
 }
 
 static struct call *new_call(struct poll *p, int32_t broker, int16_t api_key,

@@ -16,6 +16,7 @@
 #include "console/model/clients.h"
 #include "console/model/clock.h"
 #include "console/model/rate_and_lag_trends.h"
+#include "console/model/shared_topics.h"
 
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
 {
@@ -287,7 +288,7 @@ static void publish(struct poll *p)
      * the previous result in this callback, so this order lowers peak memory use. The callback must
      * not modify p->draft. */
     p->events->updated(p->ctx, done);
-    p->draft = model_copy(done);
+    p->draft = model_next_draft(done);
     p->draft->has_same_layout = p->stage == STAGE_COUNT;
     model_unref(done);
 }
@@ -601,7 +602,10 @@ static void on_response(void *ctx, const struct client_result *received)
     if (result->error == ERR_NONE && !has_room(c)) {
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
-        p->draft->has_same_layout &= (LAYOUT_NEUTRAL_PARTS >> c->part & 1) != 0;
+        if ((LAYOUT_NEUTRAL_PARTS >> c->part & 1) == 0) {
+            p->draft->has_same_layout = false;
+            model_unshare_topics(p->draft);
+        }
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
                admin_client_uses_controllers(p->client, &active)) {

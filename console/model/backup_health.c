@@ -1,6 +1,7 @@
 #include "console/model/backup_health.h"
 
 #include "console/model/backup.h"
+#include "console/model/shared_topics.h"
 #include "console/model/time_format.h"
 
 static const struct partition_backup_health *health_of(const struct model_partition *p)
@@ -12,7 +13,7 @@ static const struct partition_backup_health *health_of(const struct model_partit
 
 struct topic_backup_health backup_health_of(const struct model_topic *t)
 {
-    struct topic_backup_health sum = {.check_age_ms = MODEL_NONE};
+    struct topic_backup_health sum = {0};
     FOR_EACH(p, t->partitions, t->partition_count) {
         const struct partition_backup_health *h = health_of(p);
         const struct partition_backup_health *worst = health_of(sum.worst);
@@ -20,9 +21,6 @@ struct topic_backup_health backup_health_of(const struct model_topic *t)
             continue;
         }
         sum.state = MAX(sum.state, h->state);
-        sum.check_age_ms = h->checked_ms == 0 || sum.check_age_ms == MODEL_UNKNOWN
-                               ? MODEL_UNKNOWN
-                               : MAX(MAX(sum.check_age_ms, 0), p->sampled_ms - h->checked_ms);
         sum.unknown_objects += MIN(MAX(h->unknown_objects, 0), INT32_MAX);
         sum.is_history_at_risk |= h->is_history_at_risk;
         sum.worst = h->state > worst->state ? p : sum.worst;
@@ -34,6 +32,22 @@ struct topic_backup_health backup_health_of(const struct model_topic *t)
         sum.lost_count += h->loss_point_ms > 0;
     }
     return sum;
+}
+
+int64_t backup_health_check_age_ms(const struct model *m, const struct model_topic *t)
+{
+    int64_t age_ms = MODEL_NONE;
+    FOR_EACH(p, t->partitions, t->partition_count) {
+        if (p->backup == NULL) {
+            continue;
+        }
+        int64_t checked_ms = health_of(p)->checked_ms;
+        if (checked_ms == 0) {
+            return MODEL_UNKNOWN;
+        }
+        age_ms = MAX(MAX(age_ms, 0), model_sampled_ms(m, p, p->sampled_ms) - checked_ms);
+    }
+    return age_ms;
 }
 
 bool backup_health_is_quiet(const struct model_partition *p)

@@ -20,7 +20,6 @@ struct partition_backup_health {
 /* The sum over a topic's partitions. It borrows from the topic. */
 struct topic_backup_health {
     enum backup_check_state state; /* The worst one. */
-    int64_t check_age_ms; /* The highest one, MODEL_UNKNOWN, or MODEL_NONE without a backup. */
     int64_t unknown_objects;
     bool is_history_at_risk;
     const struct model_partition *worst; /* NULL unless a check is overdue or has found damage. */
@@ -29,6 +28,8 @@ struct topic_backup_health {
 };
 
 struct topic_backup_health backup_health_of(const struct model_topic *t);
+/* Returns the age of the oldest check, MODEL_UNKNOWN, or MODEL_NONE without a backup. */
+int64_t backup_health_check_age_ms(const struct model *m, const struct model_topic *t);
 /* Returns true if the partition has no finding, so that its topic may count as idle. */
 bool backup_health_is_quiet(const struct model_partition *p);
 

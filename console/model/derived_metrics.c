@@ -8,6 +8,7 @@
 #include "console/model/group_type.h"
 #include "console/model/model.h"
 #include "console/model/outage.h"
+#include "console/model/shared_topics.h"
 #include "console/model/totals.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
@@ -67,7 +68,7 @@ static void derive_group(const struct model *m, struct model_group *g)
             o->end_offset = p == NULL ? MODEL_UNKNOWN : p->high_watermark;
             o->log_start_offset = p == NULL ? MODEL_UNKNOWN : p->log_start_offset;
             o->stable_offset = p == NULL ? MODEL_UNKNOWN : p->stable_offset;
-            o->ends_read_ms = p == NULL ? 0 : p->sampled_ms;
+            o->ends_read_ms = p == NULL ? 0 : model_sampled_ms(m, p, p->sampled_ms);
             o->end_offset = high_watermark_is_stale(g, o, p) ? MODEL_UNKNOWN : o->end_offset;
         }
         if (o->committed == MODEL_NONE) {
@@ -137,6 +138,7 @@ void model_derive(struct model *draft)
         draft->brokers[i].leaderless = 0;
     }
     if (!draft->has_same_layout) {
+        model_unshare_topics(draft);
         outage_derive(draft);
     }
     for (int i = 0; !draft->has_same_layout && i < draft->topic_count; i++) {

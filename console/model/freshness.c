@@ -1,4 +1,5 @@
 #include "console/model/freshness.h"
+#include "console/model/shared_topics.h"
 
 int64_t model_age_ms(const struct model *m, int64_t read_ms)
 {
@@ -22,7 +23,7 @@ int64_t model_oldest_lag_age_ms(const struct model *m)
     FOR_EACH_PARTITION(p, m) {
         for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
             if (model_broker_is_alive(m, p->replicas[k].broker)) {
-                oldest_ms = MIN(oldest_ms, p->replicas[k].sampled_ms);
+                oldest_ms = MIN(oldest_ms, model_sampled_ms(m, p, p->replicas[k].sampled_ms));
             }
         }
     }

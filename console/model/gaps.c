@@ -5,6 +5,7 @@
 #include "console/model/freshness.h"
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
+#include "console/model/shared_topics.h"
 
 struct search {
     const struct model *m;
@@ -77,7 +78,7 @@ static void check_partition(struct search *s, const struct model_partition *p)
         if (b != NULL && b->alive) {
             check_broker(s, b);
             if (r->size_bytes == MODEL_UNKNOWN || r->end_offset == MODEL_UNKNOWN ||
-                model_sample_is_stale(s->m, r->sampled_ms)) {
+                model_sample_is_stale(s->m, model_sampled_ms(s->m, p, r->sampled_ms))) {
                 s->unaffected_parts = 0;
             }
         }

@@ -38,6 +38,7 @@ void model_unref(const struct model *m)
     ASSERT(u.own->refs > 0);
     if (--u.own->refs == 0) {
         struct arena arena = u.own->arena;
+        model_unref(m->base);
         mem_free(u.own);
         arena_free(&arena);
     }
@@ -52,7 +53,7 @@ struct model_broker *model_set_brokers(struct model *draft, int count)
 
 struct model_topic *model_set_topics(struct model *draft, int count)
 {
-    ASSERT(!draft->frozen);
+    ASSERT(!draft->frozen && draft->base == NULL);
     draft->topic_count = count;
     return draft->topics = fields_new(&draft->arena, &topic_fields, count);
 }
@@ -127,18 +128,6 @@ struct model_backlog *model_set_backlog(struct model *draft, struct model_offset
     return o->backlog;
 }
 
-struct model *model_copy(const struct model *from)
-{
-    struct arena arena = {0};
-    struct model *to = memcpy(mem_alloc(sizeof *to), from, sizeof *to);
-    fields_copy(&arena, &model_fields, to);
-    to->arena = arena;
-    for (int i = 0; i < to->topic_count; i++) {
-        link_partitions(&to->topics[i]);
-    }
-    return to;
-}
-
 DEFINE_ORDER(by_topic, struct model_topic, COMPARE(a->internal, b->internal),
              strcmp(a->name, b->name));
 DEFINE_ORDER(by_broker, struct model_broker, COMPARE(a->id, b->id));
@@ -166,8 +155,10 @@ void model_sort(struct model *draft)
 {
     ASSERT(!draft->frozen);
     sort(draft->brokers, draft->broker_count, sizeof *draft->brokers, by_broker);
-    sort(draft->topics, draft->topic_count, sizeof *draft->topics, by_topic);
-    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+    /* A draft with a base has that snapshot's topics, which are sorted. */
+    int unsorted_count = draft->base == NULL ? draft->topic_count : 0;
+    sort(draft->topics, unsorted_count, sizeof *draft->topics, by_topic);
+    FOR_EACH_MUTABLE(t, draft->topics, unsorted_count) {
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
         link_partitions(t); /* Sorting has moved the topic. */
     }

@@ -276,7 +276,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     bool caught_up; /* The follower has no lag, so it needs no `progress`. */
     bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
     int64_t end_offset; /* The log end offset. */
-    int64_t sampled_ms; /* When end_offset was sampled, or 0. */
+    int64_t sampled_ms; /* When end_offset was sampled, or 0. See model_sampled_ms(). */
     int64_t size_bytes; /* Of the local log, without remote segments (tiering.h). */
     /* The replica's time lag and copy rate, or NULL. Read it with
      * model_replica_progress_of(). */
@@ -295,8 +295,8 @@ struct model_partition {
     int64_t log_start_offset;
     int64_t high_watermark;
     int64_t stable_offset; /* The last stable offset (LSO). */
-    int64_t sampled_ms;
-    int64_t rate_milli; /* The produce rate. */
+    int64_t sampled_ms;    /* See model_sampled_ms(). */
+    int64_t rate_milli;    /* The produce rate. */
     /* Bytes per second from producers and to consumers, if the leader reports them. */
     int64_t bytes_in_per_s;
     int64_t bytes_out_per_s;
@@ -333,7 +333,7 @@ struct model_topic {
     /* Derived: the replication factor to which an internal topic should be raised, or 0. */
     int advised_replicas;
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
-     * sets this, and a change to a partition clears it. */
+     * sets this, and model_change_topic() clears it. */
     bool is_idle;
     int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
     struct model_partition *partitions;
@@ -603,6 +603,9 @@ struct model {
     /* Leaders, replicas, configs and the states of the brokers are those of the last complete poll,
      * so the brokers' totals and the topics' is_idle still hold. Only the poller sets this. */
     bool has_same_layout;
+    const struct model *base; /* Owns the shared partitions (shared_topics.h), or NULL. */
+    /* When all leaders had last confirmed their reported partitions, or 0 if one has not. */
+    int64_t confirmed_ms;
     bool is_recorded; /* The snapshot was read from a recording. */
     struct arena arena;
     /* The memory budget, from which the limits on groups, responses and trends are derived. */

@@ -4,6 +4,7 @@
 
 #include "console/model/outage_report.h"
 #include "console/model/planning.h"
+#include "console/model/shared_topics.h"
 
 static int needed_replicas(const struct model_partition *p, int replica_count)
 {
@@ -33,7 +34,7 @@ static const char *advise_blocked(const struct outage *o, enum placement_cause c
 static ptrdiff_t index_of(const struct planning *input, const struct model *m,
                           const struct model_partition *p)
 {
-    return input->first_of_topic[p->topic - m->topics] + (p - p->topic->partitions);
+    return input->first_of_topic[model_topic_index(m, p)] + (p - p->topic->partitions);
 }
 
 static void plan_moves(struct outage_report *r, const struct planning *input, struct arena *arena,

@@ -14,6 +14,7 @@
 #include "console/model/change_events.h"
 #include "console/model/group_progress.h"
 #include "console/model/lag_history.h"
+#include "console/model/shared_topics.h"
 #include "console/model/throughput.h"
 #include "console/model/tiering.h"
 #include "console/model/time_series.h"
@@ -424,7 +425,14 @@ static void update_topics(struct trends *h, struct model *draft)
         if (t->is_idle) {
             continue;
         }
+        ASSERT(!model_topic_is_shared(t));
         const struct model_topic *was = h->last == NULL ? NULL : model_find_topic(h->last, t->name);
+        LOCAL_ARENA(scratch);
+        if (was != NULL && model_topic_is_shared(was)) { /* Rates need its sample times. */
+            struct model_topic *copy = arena_dup(&scratch, was, sizeof *was);
+            model_copy_partitions(&scratch, h->last, copy);
+            was = copy;
+        }
         int count = name_fits_key(t->name) ? t->partition_count : 0;
         t->is_idle = count > 0;
         t->idle_not_preferred = 0;

@@ -10,6 +10,7 @@
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/shared_topics.h"
 #include "console/model/text_format.h"
 #include "console/model/tiering.h"
 
@@ -526,11 +527,10 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
 {
     FOR_EACH_ITEM(t, r->topics) {
         LOCAL_ARENA(scratch);
-        const char *name = wire_str_dup(&scratch, t->name);
-        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
-            struct model_partition *p = model_find_partition(draft, name, from->partition_index);
+        struct model_topic *topic = model_change_topic(draft, wire_str_dup(&scratch, t->name));
+        FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
+            struct model_partition *p = model_partition_of(topic, from->partition_index);
             if (p != NULL) {
-                draft->topics[p->topic - draft->topics].is_idle = false;
                 read_offset(p, kind, broker, offset_or_sentinel(from->error_code, from->offset),
                             sent_ms, now_ms);
             }
@@ -543,9 +543,9 @@ void apply_offsets_for_time(struct model *draft, int64_t at_ms,
                             const struct list_offsets_response *r)
 {
     FOR_EACH_ITEM(t, r->topics) {
-        char *name = wire_str_dup(&draft->arena, t->name);
-        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
-            struct model_partition *p = model_find_partition(draft, name, from->partition_index);
+        struct model_topic *topic = model_change_topic(draft, wire_str_dup(&draft->arena, t->name));
+        FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
+            struct model_partition *p = model_partition_of(topic, from->partition_index);
             if (p != NULL && from->error_code == KAFKA_NONE) {
                 p->found_for_ms = at_ms;
                 p->found_offset = from->offset < 0 ? MODEL_NONE : from->offset;

@@ -7,6 +7,7 @@
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 #include "console/model/group_type.h"
+#include "console/model/shared_topics.h"
 
 struct page {
     struct model *draft;
@@ -103,13 +104,11 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
     LOCAL_ARENA(scratch);
     bool complete = true;
     FOR_EACH_ITEM(from, r->topics) {
-        const char *name = wire_str_dup(&scratch, from->name);
-        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        struct model_topic *t = model_change_topic(draft, wire_str_dup(&scratch, from->name));
         if (t == NULL || !uuid_equal(&t->id, &from->topic_id)) {
             complete = false;
             continue;
         }
-        t->is_idle = false;
         FOR_EACH_ITEM(p, from->partitions) {
             complete = read_partition(&page, model_partition_of(t, p->partition), p) && complete;
         }
@@ -154,13 +153,22 @@ static void confirm_partition(struct model_partition *p, int64_t now_ms)
 
 void confirm_partitions(struct model *draft)
 {
-    for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
+    int64_t oldest_ms = INT64_MAX;
+    FOR_EACH(b, draft->brokers, draft->broker_count) {
+        oldest_ms = b->alive || b->leaders > 0 ? MIN(oldest_ms, b->confirmed_ms) : oldest_ms;
+    }
+    bool is_complete = oldest_ms != 0 && oldest_ms != INT64_MAX;
+    if (!is_complete) {
+        model_unshare_topics(draft);
+    }
+    draft->confirmed_ms = is_complete ? oldest_ms : 0;
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+        FOR_EACH_MUTABLE(p, t->partitions, model_topic_is_shared(t) ? 0 : t->partition_count) {
             const struct model_broker *b = model_find_broker(draft, p->reporter);
             if (b != NULL && b->confirmed_ms != 0) {
                 confirm_partition(p, b->confirmed_ms);
             } else {
-                draft->topics[i].is_idle = false;
+                t->is_idle = false;
             }
         }
     }
@@ -188,9 +196,15 @@ void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, i
 
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections)
 {
-    for (int i = 0; (sections & STATISTICS_PARTITIONS) != 0 && i < draft->topic_count; i++) {
-        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
-            p->reporter = p->reporter == broker ? MODEL_NO_BROKER : p->reporter;
+    if ((sections & STATISTICS_PARTITIONS) != 0) {
+        model_unshare_topics(draft);
+        FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+            FOR_EACH_MUTABLE(p, t->partitions, t->partition_count) {
+                if (p->reporter == broker) {
+                    p->reporter = MODEL_NO_BROKER;
+                    t->is_idle = false;
+                }
+            }
         }
     }
     for (int i = 0; (sections & STATISTICS_GROUPS) != 0 && i < draft->group_count; i++) {

@@ -1,5 +1,6 @@
 /* The fields of topics, partitions and replicas. See rows.h for the notation. */
 #include "console/model/fields/rows.h"
+#include "console/model/shared_topics.h"
 #include "console/model/throughput.h"
 #include "console/model/tiering.h"
 #include "console/model/totals.h"
@@ -59,9 +60,12 @@ struct field_table progress_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct model_replica /* Its parent is a model_partition. */
-GETTER(get_replica_end, value_sampled_at(it->end_offset, m, it->sampled_ms))
-GETTER(get_replica_lag, value_sampled_at(model_lag_of(at->parent, it).records, m, it->sampled_ms))
-GETTER(get_replica_lag_taken, model_lag_of(at->parent, it).taken_ms)
+GETTER(get_replica_end,
+       value_sampled_at(it->end_offset, m, model_sampled_ms(m, at->parent, it->sampled_ms)))
+GETTER(get_replica_lag, value_sampled_at(model_lag_of(at->parent, it).records, m,
+                                         model_sampled_ms(m, at->parent, it->sampled_ms)))
+GETTER(get_replica_lag_taken,
+       model_sampled_ms(m, at->parent, model_lag_of(at->parent, it).taken_ms))
 GETTER(get_replica_lag_noise, model_lag_of(at->parent, it).noise)
 GETTER(get_replica_lag_ms, model_replica_progress_of(it)->lag_ms)
 GETTER(get_replica_arriving_bytes, model_replica_progress_of(it)->size_rate)
@@ -126,13 +130,15 @@ struct field_table tiering_fields = TABLE(
 GETTER(get_partition_topic, it->topic->name)
 GETTER(get_partition_leader, it->leader != MODEL_NO_BROKER ? it->leader : MODEL_NONE)
 GETTER(get_partition_preferred_leader, it->replica_count > 0 ? it->replicas[0].broker : MODEL_NONE)
-GETTER(get_partition_high_watermark, value_sampled_at(it->high_watermark, m, it->sampled_ms))
+GETTER(get_partition_high_watermark,
+       value_sampled_at(it->high_watermark, m, model_sampled_ms(m, it, it->sampled_ms)))
 GETTER(get_partition_tiering, value_object(tiering_applies(it) ? tiering_of(it) : NULL))
 GETTER(get_partition_traffic_in, model_partition_throughput(it).bytes_in)
 GETTER(get_partition_traffic_out, model_partition_throughput(it).bytes_out)
 GETTER(get_partition_lag_bytes, estimate_lag_bytes(it))
 GETTER(get_partition_local_start, tiering_local_start(it))
-GETTER(get_partition_age, it->sampled_ms != 0 ? model_now_ms(m) - it->sampled_ms : MODEL_UNKNOWN)
+GETTER(get_partition_age, it->sampled_ms == 0
+       ? MODEL_UNKNOWN : model_now_ms(m) - model_sampled_ms(m, it, it->sampled_ms))
 struct field_table partition_fields = TABLE(
     {0, AT(topic), FIELD_BYTES, .get = get_partition_topic,
         OUTPUT("topic", TEXT, "topic", "The topic")},

@@ -6,6 +6,7 @@
 #include "console/model/damage.h"
 #include "console/model/fields.h"
 #include "console/model/health_conditions.h"
+#include "console/model/shared_topics.h"
 #include "console/model/topology.h"
 
 enum wire_type { WIRE_NUMBER, WIRE_TRUE, WIRE_BYTES, WIRE_STRUCTS, WIRE_TYPES };
@@ -43,7 +44,7 @@ static int64_t *predict_sample_time(struct codec *c, const struct field_table *t
         const struct model_offset *o = object;
         p = model_find_partition(c->m, o->topic, o->partition);
     }
-    *partition_ms = p == NULL || p == object ? 0 : p->sampled_ms;
+    *partition_ms = p == NULL || p == object ? 0 : model_sampled_ms(c->m, p, p->sampled_ms);
     int32_t broker = t == &replica_fields ? ((const struct model_replica *)object)->broker
                      : p == NULL          ? MODEL_NO_BROKER
                                           : p->leader;
@@ -116,6 +117,9 @@ static void put_numbers(struct codec *c, const struct field_table *t, const stru
 {
     for (int i = 0; i < f->length; i++) {
         int64_t value = field_get_number(f, (char *)object + f->offset + i * f->size);
+        if (f->kind == FIELD_SAMPLE_TIME && t != &offset_fields) {
+            value = model_sampled_ms(c->m, c->partition, value);
+        }
         value = f->kind == FIELD_NUMBER ? value : clamp(f, value);
         if (f->length == 1 && value == f->initial) {
             return;

@@ -1,6 +1,7 @@
 #include "console/ui/views/replicas.h"
 
 #include "console/model/freshness.h"
+#include "console/model/shared_topics.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/short_names.h"
@@ -108,7 +109,8 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
             text_add(c->text, " on broker %d", (int)worst->broker);
         }
         if (model_known(lag.records)) {
-            view_add_age(c, level == CAUGHT_UP ? oldest_ms : lag.taken_ms, m);
+            view_add_age(c, model_sampled_ms(m, p, level == CAUGHT_UP ? oldest_ms : lag.taken_ms),
+                         m);
         }
     }
 }
@@ -152,7 +154,8 @@ static bool is_current(const struct row *row)
 {
     const struct subject *of = row->owner;
     const struct model_replica *r = row->item;
-    return failure_of(of->m, r) == NULL && !model_sample_is_stale(of->m, r->sampled_ms);
+    return failure_of(of->m, r) == NULL &&
+           !model_sample_is_stale(of->m, model_sampled_ms(of->m, of->p, r->sampled_ms));
 }
 
 static void end_value(const struct row *row, struct cell *c)
@@ -193,7 +196,8 @@ static void trend_value(const struct row *row, struct cell *c)
     if (concern == FAILED) {
         CELL_ADD(c, STYLE_CRITICAL, "broker %s", failure_of(of->m, r));
     } else if (r->sampled_ms != 0 && !is_current(row)) {
-        CELL_ADD(c, STYLE_WARNING, "read %s ago", TEXT_AGE(model_now_ms(of->m) - r->sampled_ms));
+        CELL_ADD(c, STYLE_WARNING, "read %s ago",
+                 TEXT_AGE(model_now_ms(of->m) - model_sampled_ms(of->m, of->p, r->sampled_ms)));
     } else if (!model_known(model_lag_of(of->p, r).records)) {
         cell_number(c, MODEL_UNKNOWN);
     } else if (concern == BEHIND && model_known(lag_ms) && lag_ms < IN_FLIGHT_MS) {

@@ -80,7 +80,7 @@ endforeach()
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_poller
   SOURCES test_console_poller.c fake_cluster.c
-  USES console_cluster console_model client wire base
+  USES console_cluster console_recording console_model client wire base
   LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
 unit_test(test_console_admin_client
   SOURCES test_console_admin_client.c

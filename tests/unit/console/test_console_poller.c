@@ -14,6 +14,9 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/freshness.h"
+#include "console/model/recording/codec.h"
+#include "console/model/shared_topics.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/field_value.h"
 #include "tests/unit/console/fake_cluster.h"
@@ -770,14 +773,31 @@ void __wrap_value_add(struct field_value *total, struct field_value part)
 
 enum { IDLE_PARTITIONS = 2000 };
 
+static void assert_encoding(const struct model *m, const struct bytes *expected)
+{
+    LOCAL_BYTES(encoded);
+    recording_encode(m, &encoded);
+    assert_int_equal(encoded.size, expected->size);
+    assert_true(memcmp(encoded.data, expected->data, encoded.size) == 0);
+}
+
 /* Compares each poll's snapshot with a fully recomputed one. Returns the last poll's work. */
 static int64_t run_checked_polls(struct run *r, int count)
 {
     int64_t last_work = 0;
     while (count-- > 0) {
+        const struct model *previous = model_ref(r->model);
+        LOCAL_BYTES(encoded);
+        recording_encode(previous, &encoded);
         work = 0;
         run_next_poll(r);
         last_work = work;
+        assert_encoding(previous, &encoded); /* The poll wrote to no shared partition. */
+        struct model *copy = model_copy(previous);
+        copy->frozen = true;
+        assert_encoding(copy, &encoded);
+        model_unref(copy);
+        model_unref(previous);
         struct model *full = model_copy(r->model);
         model_freeze(full);
         assert_false(full->topics[0].is_idle);
@@ -795,7 +815,7 @@ static int64_t run_checked_polls(struct run *r, int count)
     return last_work;
 }
 
-/* A poll only finds the reporter of each idle partition, and still notices every change. */
+/* A poll neither visits nor copies idle partitions, and still notices every change. */
 static void test_idle_topics_are_not_derived_again(void **state)
 {
     (void)state;
@@ -809,8 +829,11 @@ static void test_idle_topics_are_not_derived_again(void **state)
         memset(&reported, 0, sizeof reported);
         reported.end_offset = 60;
         begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
-        assert_in_range(run_checked_polls(&r, 4), 1, IDLE_PARTITIONS + 100);
-        assert_int_equal(r.model->topics[0].partitions[7].sampled_ms, r.model->taken_ms);
+        assert_in_range(run_checked_polls(&r, 4), 1, 100);
+        assert_in_range(r.model->arena.used_bytes, 1, IDLE_PARTITIONS * 8);
+        const struct model_partition *idle = &r.model->topics[0].partitions[7];
+        assert_int_equal(model_sampled_ms(r.model, idle, idle->sampled_ms), r.model->taken_ms);
+        assert_int_equal(model_oldest_lag_age_ms(r.model), 0);
         assert_int_equal(r.model->rate_milli, 0);
 
         reported.sequence = change == WRITE;
