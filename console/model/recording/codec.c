@@ -199,6 +199,19 @@ void recording_encode(const struct model *m, struct bytes *out)
     put_struct(&c, &model_fields, &recorded);
 }
 
+void recording_encode_partial(const struct model *m, struct bytes *out)
+{
+    LOCAL_ARENA(arena);
+    struct model partial = *m;
+    partial.topics = arena_dup(&arena, m->topics, (size_t)m->topic_count * sizeof *m->topics);
+    for (int i = 0; i < m->topic_count; i++) {
+        if (model_topic_is_shared(&m->topics[i])) {
+            partial.topics[i].partition_count = 0;
+        }
+    }
+    recording_encode(&partial, out);
+}
+
 /* Returns 0 if the input is malformed or the value exceeds `max`, and after any earlier failure. */
 static uint64_t get_varint(struct codec *c, uint64_t max)
 {
@@ -345,7 +358,31 @@ static void get_struct(struct codec *c, const struct field_table *t, void *objec
     c->depth--;
 }
 
+/* Returns false if `full` has other topics. */
+static bool add_omitted_partitions(struct model *m, const struct model *full)
+{
+    if (m->topic_count != full->topic_count ||
+        FIND_INDEX(i, m->topic_count, strcmp(m->topics[i].name, full->topics[i].name) != 0) >= 0) {
+        return false;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        if (m->topics[i].partition_count == 0) {
+            m->topics[i].partitions = full->topics[i].partitions;
+            m->topics[i].partition_count = full->topics[i].partition_count;
+        }
+    }
+    m->base = model_ref(full);
+    model_unshare_topics(m);
+    return true;
+}
+
 enum err recording_decode(const uint8_t *data, size_t size, const struct model **out)
+{
+    return recording_decode_partial(data, size, NULL, out);
+}
+
+enum err recording_decode_partial(const uint8_t *data, size_t size, const struct model *full,
+                                  const struct model **out)
 {
     struct model *m = model_new();
     struct codec c = {.at = data, .end = data + size, .m = m};
@@ -363,7 +400,7 @@ enum err recording_decode(const uint8_t *data, size_t size, const struct model *
         }
     }
     get_struct(&c, &model_fields, m);
-    if (c.failed || c.at != c.end) {
+    if (c.failed || c.at != c.end || (full != NULL && !add_omitted_partitions(m, full))) {
         model_unref(m);
         return ERR_CORRUPT;
     }

@@ -17,3 +17,9 @@ void recording_encode(const struct model *m, struct bytes *out);
 /* Deserializes a cluster snapshot into *out; release it with model_unref(). Returns ERR_CORRUPT for
  * malformed input. */
 enum err recording_decode(const uint8_t *data, size_t size, const struct model **out);
+
+/* A partial snapshot omits the shared partitions (shared_topics.h). Decoding takes them from
+ * `full`, an earlier snapshot with the same base; NULL means that `data` is not partial. */
+void recording_encode_partial(const struct model *m, struct bytes *out);
+enum err recording_decode_partial(const uint8_t *data, size_t size, const struct model *full,
+                                  const struct model **out);

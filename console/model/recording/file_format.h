@@ -9,7 +9,7 @@
 enum {
     RECORDING_MAGIC_BYTES = 16,
     /* Header layout: compressed size (4 bytes), uncompressed size (4), CRC (4), timestamp (8),
-     * keyframe flag (1) and padding (3). */
+     * keyframe flag (1), partial flag (1) and padding (2). */
     RECORDING_HEADER_BYTES = 24,
     /* Log2 of the largest zstd window, which must hold two consecutive cluster snapshots. */
     RECORDING_WINDOW_LOG = 27,
@@ -25,6 +25,7 @@ struct recording_header {
     int64_t taken_ms;
     /* True if this entry can be decompressed on its own, without the previous entry. */
     bool keyframe;
+    bool is_partial; /* The previous full entry has the omitted partitions; see codec.h. */
 };
 
 /* Parses a cluster snapshot header. Returns false if it is malformed. */

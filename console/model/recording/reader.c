@@ -29,8 +29,10 @@ struct recording {
     struct index_entry *entries;
     size_t entry_count;
     size_t entry_capacity;
-    struct bytes cached; /* The most recently decompressed cluster snapshot. */
-    int cached_index;    /* The index in `entries` of the data in `cached`, or -1. */
+    /* The latest snapshot of each kind up to entries[cached_index]. The index may be -1. */
+    struct bytes full;
+    struct bytes partial;
+    int cached_index;
     ZSTD_DCtx *decompressor;
 };
 
@@ -131,7 +133,8 @@ void recording_close(struct recording *t)
     }
     mem_free(t->files);
     mem_free(t->entries);
-    bytes_free(&t->cached);
+    bytes_free(&t->full);
+    bytes_free(&t->partial);
     ZSTD_freeDCtx(t->decompressor);
     mem_free(t);
 }
@@ -180,8 +183,7 @@ static enum err decompress(struct recording *t, const struct index_entry *p,
     return valid ? ERR_NONE : ERR_CORRUPT;
 }
 
-/* Returns the index of the previous entry in the same file, which is the zstd dictionary for entry
- * `index`. */
+/* Returns the index of the previous entry in the same file, on which entry `index` depends. */
 static int dictionary_index(const struct recording *t, int index)
 {
     int file = t->entries[index].file;
@@ -212,13 +214,17 @@ static enum err seek_to(struct recording *t, int index)
     while (length > 0) {
         struct bytes plain = {0};
         int next = chain[--length];
-        enum err e = decompress(t, &t->entries[next], &t->cached, &plain);
+        struct bytes *cached = t->entries[next].header.is_partial ? &t->partial : &t->full;
+        enum err e = decompress(t, &t->entries[next], cached, &plain);
         if (e != ERR_NONE) {
             bytes_free(&plain);
             return e;
         }
-        bytes_free(&t->cached);
-        t->cached = plain;
+        if (t->entries[next].header.keyframe) {
+            bytes_free(&t->partial);
+        }
+        bytes_free(cached);
+        *cached = plain;
         t->cached_index = next;
     }
     return ERR_NONE;
@@ -228,9 +234,16 @@ enum err recording_load(struct recording *t, int index, const struct model **out
                         struct err_text *text)
 {
     ASSERT(index >= 0 && index < recording_count(t));
+    const struct model *m = NULL;
     enum err e = seek_to(t, index);
     if (e == ERR_NONE) {
-        e = recording_decode(t->cached.data, t->cached.size, out);
+        e = recording_decode(t->full.data, t->full.size, &m);
+    }
+    if (e == ERR_NONE && t->entries[index].header.is_partial) {
+        e = recording_decode_partial(t->partial.data, t->partial.size, m, out);
+        model_unref(m);
+    } else if (e == ERR_NONE) {
+        *out = m;
     }
     if (e != ERR_NONE) {
         err_set(text, "%.300s: the snapshot at byte %lld cannot be read: %s",

@@ -2,8 +2,9 @@
  *
  * Files are named FOLDER/<start time in ms>-<pid>.tape, have mode 0600, and roll every ten minutes
  * or 8 MiB. A file starts with a magic string. Each entry is a little-endian header (file_format.h)
- * followed by a snapshot (codec.h), compressed by zstd with the previous snapshot as dictionary.
- * Every 32nd snapshot is a keyframe, which has no dictionary.
+ * followed by a snapshot (codec.h), compressed by zstd with the previous snapshot of its kind, full
+ * or partial, as dictionary. Every 32nd snapshot is a keyframe, which is full and empties both
+ * dictionaries.
  *
  * Retention is one hour and 64 MiB per cluster. Readers ignore a truncated final entry. Record
  * contents, config listings and secrets are never stored. */

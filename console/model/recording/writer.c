@@ -32,7 +32,10 @@ struct recorder {
     int64_t last_ms;
     int64_t counted[MODEL_REASON_COUNT]; /* The health conditions at last_ms. */
     int since_keyframe;
-    struct bytes previous; /* The previous cluster snapshot, used as the compression dictionary. */
+    /* The compression dictionaries: the previous snapshot of each kind. */
+    struct bytes full;
+    struct bytes partial;
+    int64_t base_ms; /* The time of the full snapshot's base, or 0 if it had none. */
     ZSTD_CCtx *compressor;
 };
 
@@ -60,6 +63,7 @@ static void header_write(uint8_t out[RECORDING_HEADER_BYTES], const struct recor
     put_number(out + 8, h->crc, 4);
     put_number(out + 12, (uint64_t)h->taken_ms, 8);
     out[20] = h->keyframe;
+    out[21] = h->is_partial;
 }
 
 bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h)
@@ -69,7 +73,8 @@ bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct reco
     h->crc = (uint32_t)get_number(in + 8, 4);
     h->taken_ms = (int64_t)get_number(in + 12, 8);
     h->keyframe = in[20] == 1;
-    return in[20] <= 1 && in[21] == 0 && in[22] == 0 && in[23] == 0 && h->compressed_bytes > 0 &&
+    h->is_partial = in[21] == 1;
+    return in[20] + in[21] <= 1 && in[22] == 0 && in[23] == 0 && h->compressed_bytes > 0 &&
            h->compressed_bytes <= RECORDING_MAX_SNAPSHOT_BYTES && h->uncompressed_bytes > 0 &&
            h->uncompressed_bytes <= RECORDING_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
 }
@@ -100,7 +105,8 @@ void recorder_free(struct recorder *r)
         return;
     }
     close_file(r);
-    bytes_free(&r->previous);
+    bytes_free(&r->full);
+    bytes_free(&r->partial);
     ZSTD_freeCCtx(r->compressor);
     mem_free(r->folder);
     mem_free(r->cluster_folder);
@@ -196,24 +202,24 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     return ERR_NONE;
 }
 
-static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, bool keyframe,
-                                struct bytes *out)
+static size_t compress_snapshot(struct recorder *r, const struct bytes *plain,
+                                const struct bytes *dictionary, struct bytes *out)
 {
     size_t bound = ZSTD_compressBound(plain->size);
     bytes_extend(out, RECORDING_HEADER_BYTES);
     bytes_extend(out, bound);
     ZSTD_CCtx_reset(r->compressor, ZSTD_reset_session_and_parameters);
     ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_compressionLevel, 1);
-    if (!keyframe) {
+    if (dictionary->size > 0) {
         /* The zstd window must cover both the dictionary and the input. */
         int log = 10;
-        while (log < RECORDING_WINDOW_LOG && ((size_t)1 << log) < plain->size + r->previous.size) {
+        while (log < RECORDING_WINDOW_LOG && ((size_t)1 << log) < plain->size + dictionary->size) {
             log++;
         }
         ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_windowLog, log);
         /* The fast match finder alone forgets most of a large dictionary. */
         ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_enableLongDistanceMatching, 1);
-        ZSTD_CCtx_refPrefix(r->compressor, r->previous.data, r->previous.size);
+        ZSTD_CCtx_refPrefix(r->compressor, dictionary->data, dictionary->size);
     }
     size_t compressed = ZSTD_compress2(r->compressor, out->data + RECORDING_HEADER_BYTES, bound,
                                        plain->data, plain->size);
@@ -226,18 +232,30 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     struct bytes plain = {0};
     LOCAL_BYTES(out);
     enum err e = ERR_NONE;
-    recording_encode(m, &plain);
+    bool keyframe = r->since_keyframe >= RECORDING_KEYFRAME_INTERVAL;
+    int64_t base_ms = m->base == NULL ? 0 : m->base->taken_ms;
+    bool is_partial = !keyframe && base_ms != 0 && base_ms == r->base_ms;
+    if (is_partial) {
+        recording_encode_partial(m, &plain);
+    } else {
+        recording_encode(m, &plain);
+    }
     if (plain.size > RECORDING_MAX_SNAPSHOT_BYTES) {
         bytes_free(&plain);
         return ERR_NONE; /* Oversized cluster snapshots are skipped. */
     }
-    bool keyframe = r->since_keyframe >= RECORDING_KEYFRAME_INTERVAL;
-    size_t compressed = compress_snapshot(r, &plain, keyframe, &out);
+    if (keyframe) {
+        bytes_free(&r->full);
+        bytes_free(&r->partial);
+    }
+    struct bytes *dictionary = is_partial ? &r->partial : &r->full;
+    size_t compressed = compress_snapshot(r, &plain, dictionary, &out);
     struct recording_header header = {.compressed_bytes = (uint32_t)compressed,
                                       .uncompressed_bytes = (uint32_t)plain.size,
                                       .crc = crc32c(out.data + RECORDING_HEADER_BYTES, compressed),
                                       .taken_ms = m->taken_ms,
-                                      .keyframe = keyframe};
+                                      .keyframe = keyframe,
+                                      .is_partial = is_partial};
     header_write(out.data, &header);
     size_t size = RECORDING_HEADER_BYTES + compressed;
     errno = ENOSPC; /* A short write does not set errno, but means that the disk is full. */
@@ -248,8 +266,9 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     r->since_keyframe = keyframe ? 1 : r->since_keyframe + 1;
     r->last_ms = m->taken_ms;
     memcpy(r->counted, m->counted, sizeof r->counted);
-    bytes_free(&r->previous);
-    r->previous = plain;
+    r->base_ms = base_ms;
+    bytes_free(dictionary);
+    *dictionary = plain;
     return e;
 }
 
@@ -257,7 +276,7 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
  * that has an event or other health conditions. */
 static bool is_due(const struct recorder *r, const struct model *m)
 {
-    return m->taken_ms - r->last_ms > (int64_t)(r->previous.size >> 20) * RECORDING_MS_PER_MIB ||
+    return m->taken_ms - r->last_ms > (int64_t)(r->full.size >> 20) * RECORDING_MS_PER_MIB ||
            (m->event_count > 0 && m->events[0].at_ms > r->last_ms) ||
            memcmp(r->counted, m->counted, sizeof r->counted) != 0;
 }

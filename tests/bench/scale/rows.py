@@ -18,7 +18,8 @@ from tests.bench.suite import systems
 from tests.bench.suite.workloads import WORKLOADS
 
 ACTIVE_PERCENT = 1
-CONSOLE_INTERVAL_S, CONSOLE_WARM_UP_REFRESHES, CONSOLE_REFRESHES = 2, 2, 10
+# The refreshes span several recordings. One of them is a full one, of which a running console writes one in ten minutes.
+CONSOLE_INTERVAL_S, CONSOLE_WARM_UP_REFRESHES, CONSOLE_REFRESHES = 2, 2, 60
 OLD_DATA_TOPICS, OLD_DATA_RECORDS, OLD_DATA_RECORD_BYTES, FRESH_S = 10, 100_000, 1000, 2
 
 

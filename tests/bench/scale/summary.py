@@ -35,7 +35,7 @@ MEASURES = [
     Measure('recovery', 'total_time_s', 'Recovery: s until all logs are in sync'),
     Measure('recovery-alone', 'time_s', 'Recovery of a single node: s until the active logs accept records', 30_000, 0.2),
     Measure('controller', 'time_s', 'Controller crash: s until 30 nodes know the new one', 10_000, 0.3),
-    Measure('console', 'refresh_ms', 'Console: CPU ms per refresh', 100_000, 0.33),
+    Measure('console', 'refresh_ms', 'Console: CPU ms per refresh', 100_000, 0.3),
     Measure('scrape', 'size_mb', 'One scrape, MB', max_value=5),
     Measure('old-data', 'fresh_s_per_gb', 'Consuming fresh data: CPU s/GB'),
     Measure('old-data', 'old_s_per_gb', 'Consuming old data: CPU s/GB'),

@@ -15,6 +15,7 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
+#include "console/model/shared_topics.h"
 #include "console/model/recording/recording.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
@@ -465,6 +466,56 @@ static void test_large_snapshots_are_recorded_less_often(void **state)
     recording_close(t);
 }
 
+/* The steps cross a keyframe, a topic that becomes active, and a new base. */
+static void test_partial_snapshots_replay_in_any_order(void **state)
+{
+    (void)state;
+    enum { STEPS = 41, ACTIVE_STEP = 7, LAYOUT_STEP = 20, STRIDE = 17 };
+    char path[128];
+    struct err_text text;
+    struct bytes expected[STEPS] = {{0}};
+    struct recorder *r = recorder_new(folder, false);
+    const struct model *previous = fixture_model();
+    int shared_steps = 0;
+    for (int step = 0; step < STEPS; step++) {
+        struct model *m = model_next_draft(previous);
+        m->taken_ms = m->confirmed_ms = FIXTURE_NOW_MS + step * 100;
+        m->has_same_layout = step != 0 && step != LAYOUT_STEP;
+        FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
+            t->is_idle = true;
+        }
+        if (step >= ACTIVE_STEP) {
+            model_change_topic(m, m->topics[0].name)->partitions[0].record_bytes = step;
+        }
+        if (step == LAYOUT_STEP) {
+            model_change_topic(m, m->topics[1].name)->partitions[0].leader_epoch++;
+        }
+        model_freeze(m);
+        shared_steps += m->base != NULL;
+        recording_encode(m, &expected[step]);
+        assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
+        model_unref(previous);
+        previous = m;
+    }
+    assert_in_range(shared_steps, STEPS - 6, STEPS);
+    recorder_free(r);
+    model_unref(previous);
+    struct recording *t = NULL;
+    assert_int_equal(recording_open(cluster_folder(path), &t, &text), ERR_NONE);
+    for (int i = 0; i < STEPS; i++) {
+        int step = i * STRIDE % STEPS;
+        const struct model *m = NULL;
+        LOCAL_BYTES(replayed);
+        assert_int_equal(recording_load(t, step, &m, &text), ERR_NONE);
+        recording_encode(m, &replayed);
+        assert_int_equal(replayed.size, expected[step].size);
+        assert_memory_equal(replayed.data, expected[step].data, replayed.size);
+        bytes_free(&expected[step]);
+        model_unref(m);
+    }
+    recording_close(t);
+}
+
 static void test_find_newest_recording(void **state)
 {
     (void)state;
@@ -535,6 +586,7 @@ int main(void)
         IN_A_FOLDER(test_a_torn_record_ends_its_file),
         IN_A_FOLDER(test_corruption_error_names_file),
         IN_A_FOLDER(test_write_error_is_reported_once),
+        IN_A_FOLDER(test_partial_snapshots_replay_in_any_order),
         IN_A_FOLDER(test_find_newest_recording),
         IN_A_FOLDER(test_large_snapshots_are_recorded_less_often),
     };
