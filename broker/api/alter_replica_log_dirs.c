@@ -61,6 +61,7 @@ static enum kafka_error assign_dir(struct dir_changes *changes, struct log_dir *
         error = replica_move_to_dir(replica, dir);
     }
     if (replica == NULL || error == KAFKA_NONE) {
+        audit_about_topic(&changes->audit, topic_name);
         audit_add(&changes->audit, changes->requester, "assigned %s-%d to the log directory %s",
                   topic_name, (int)partition, log_dir_path(dir));
     }

@@ -3,6 +3,7 @@
  * APIs, but the private ones at the end only to the console. */
 #include "broker/api/handlers.h"
 #include "broker/api/adoptable_strays.h"
+#include "broker/api/history.h"
 #include "common/wire/message_keys.h"
 
 /* The checks with an operation take optional fields of struct access_check as further arguments. */
@@ -234,6 +235,10 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_LIST_ADOPTABLE, API_BROKER, API_SERIAL, api_list_adoptable, {CLUSTER(ALTER)}},
     {WIRE_INSPECT_STRAY, API_BROKER, API_SERIAL, api_inspect_stray, {CLUSTER(ALTER)}},
+    {WIRE_DESCRIBE_HISTORY, API_RELAYED, API_SERIAL, api_describe_history,
+     {CLUSTER(DESCRIBE)}},
+    {WIRE_ACKNOWLEDGE_LOSSES, API_BROKER, API_SERIAL, api_acknowledge_losses,
+     {CLUSTER(ALTER, .audit = true)}},
     {WIRE_ADOPT_TOPIC, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_RELAY, API_BROKER, API_SERIAL, api_relay, {CLUSTER(DESCRIBE)}},

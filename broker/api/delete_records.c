@@ -136,6 +136,7 @@ static enum kafka_error advance_log_start(struct delete_part *part, struct repli
     int64_t previous = replica_log(replica) != NULL ? log_start(replica_log(replica)) : INT64_MAX;
     enum kafka_error error = replica_delete_records(replica, &part->offset);
     if (error == KAFKA_NONE && part->offset > previous) {
+        audit_about_topic(&operation->audit, replica_topic(replica));
         audit_add(&operation->audit, operation->requester,
                   "deleted the records of %s-%d below offset %lld", replica_topic(replica),
                   (int)part->out->partition_index, (long long)part->offset);

@@ -85,6 +85,7 @@ static void start_skip(struct request *request, struct replica *replica)
     size_t size = strlen(description) + 1;
     struct pending_skip *skip = mem_zalloc(sizeof *skip + size);
     memcpy(skip->description, description, size);
+    audit_about_topic(&skip->audit, replica_topic(replica));
     audit_add(&skip->audit, api_requester(request),
               "skipped the damaged offsets %lld to %lld of %s-%d", (long long)body->first_offset,
               (long long)(body->next_offset - 1), replica_topic(replica), (int)body->partition);

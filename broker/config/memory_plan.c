@@ -40,6 +40,7 @@ static const struct planned_spec {
     /* Administrators may fill the backlog twice over. */
     [PLANNED_AUDIT_BACKLOG] = {"audit backlog", AT_START, 2, 2, 256 * KIB, .max = 16 * MIB},
     [PLANNED_QUOTA_STATE] = {"quota state", AT_START, 1, 1, 256 * KIB, .max = 16 * MIB},
+    [PLANNED_HISTORY] = {"history", AT_START, 1, 1, 512 * KIB, .max = 4 * MIB},
     [PLANNED_TOPIC_CREATIONS] = {"topics to create", ON_BROKER, 1, 1, 256 * KIB, .max = 16 * MIB},
     [PLANNED_BATCH_CACHE] = {"batch cache", ON_BROKER | AT_START, 2, 1, 256 * KIB,
                              .setting = "log.batch.cache.bytes"},

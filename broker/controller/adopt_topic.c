@@ -258,6 +258,7 @@ void adopt_topic_handle(struct controller *controller, struct api_call *call,
         record_list_truncate(records, 0);
         return;
     }
+    audit_about_topic(&controller->audit, self.name);
     controller_audit(controller, call,
                      "adopted topic %s with id %s, %d partition(s) and %d open transaction(s)",
                      self.name, UUID_TEXT(&request->topic_id), (int)request->partitions.count,

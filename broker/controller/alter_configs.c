@@ -1,6 +1,7 @@
 /* IncrementalAlterConfigs (KIP-339), and AlterConfigs, which replaces all settings of a resource.
  * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
  * request, then an invalid value, then a missing topic. */
+#include "broker/config/resource_config.h"
 #include "broker/controller/backup_rows.h"
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/group_config_limit.h"
@@ -93,7 +94,7 @@ struct change {
     struct err_text text;
     /* The config names already seen for this resource, to detect duplicates. Each is stored with
      * its terminating NUL, so that an empty name is a valid key too. */
-    struct bytes summary; /* the changed keys, for the audit log */
+    struct bytes summary; /* the changed configs, for the audit log */
     struct name_set keys;
     struct bytes changed; /* an array of struct image_config, one for each record */
 };
@@ -228,6 +229,27 @@ static enum kafka_error check_entry(struct change *change, struct wire_str key,
 }
 
 /* `value` is NULL for a deletion. The audit log omits it, because it may be a password. */
+/* An unknown config may be a secret too. */
+static bool may_log_value(const struct change *change, const char *key)
+{
+    const struct broker_settings *settings = change->controller->config.settings;
+    const struct resource_config *resource = resource_config_of((int)change->type);
+    if (settings == NULL) {
+        return false;
+    }
+    const struct setting_def *def = settings_table_resolve(
+        resource != NULL ? resource->table(settings) : settings_table_of(settings->values), key);
+    return def != NULL && def->type != SETTING_PASSWORD;
+}
+
+static void summarize_value(struct change *change, const char *prefix, const char *value,
+                            const char *suffix)
+{
+    enum { SHOWN_BYTES_MAX = 200 };
+    bytes_printf(&change->summary, "%s%.*s%s%s", prefix, SHOWN_BYTES_MAX, value,
+                 strlen(value) > SHOWN_BYTES_MAX ? "..." : "", suffix);
+}
+
 static void add_change(struct change *change, const char *key, const char *value)
 {
     const char *old =
@@ -239,6 +261,12 @@ static void add_change(struct change *change, const char *key, const char *value
     bytes_append(&change->changed, &(struct image_config){key, value}, sizeof(struct image_config));
     bytes_printf(&change->summary, "%s%s %s", change->summary.size > 0 ? ", " : "",
                  value != NULL ? "set" : "deleted", key);
+    if (may_log_value(change, key)) {
+        if (value != NULL) {
+            summarize_value(change, "=", value, "");
+        }
+        summarize_value(change, " (was ", old != NULL ? old : "the default", ")");
+    }
 }
 
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
@@ -369,6 +397,11 @@ static void log_result(const struct change *change, enum kafka_error error, bool
         env_info(change->controller->env, "controller: rejected a config change for %s \"%s\": %s",
                  kind, change->name, change->text.text);
     } else if (!validate_only && change->summary.size > 0) {
+        enum history_object type = change->type == IMAGE_RESOURCE_TOPIC   ? HISTORY_OBJECT_TOPIC
+                                   : change->type == IMAGE_RESOURCE_GROUP ? HISTORY_OBJECT_GROUP
+                                                                          : HISTORY_OBJECT_NONE;
+        audit_about(&change->controller->audit, HISTORY_CONFIG_CHANGE, type, change->name,
+                    strlen(change->name));
         controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s",
                          kind, change->name, (const char *)change->summary.data);
     }

@@ -240,6 +240,7 @@ void purge_backup_handle(struct controller *controller, struct api_call *call,
         &controller->restore_sources, image, &topic->id, topic->partition_count, call->arena));
     if (!request->validate_only) {
         stored_table_put(records, image, STORED_BACKUP_PURGES, UUID_TEXT(&topic->id), &row);
+        audit_about_topic(&controller->audit, topic->name);
         controller_audit(
             controller, call, "purged the earlier recovery points of topic %s%s", topic->name,
             row.before_ms == INT64_MAX

@@ -129,9 +129,11 @@ static void add_records(struct controller *controller, const struct api_call *ca
         record.value = op->remove ? 0 : op->value;
         record.remove = op->remove;
         record_list_add(records, RECORD_CLIENT_QUOTA, 0, &record);
-        controller_audit(controller, call, "%s the quota %s=%.15g of %s",
+        const char *previous =
+            op->remove || old == NULL ? "" : arena_printf(call->arena, " (was %.15g)", old->value);
+        controller_audit(controller, call, "%s the quota %s=%.15g of %s%s",
                          op->remove ? "removed" : "set", key, op->remove ? old->value : op->value,
-                         a->description);
+                         a->description, previous);
     }
 }
 

@@ -272,6 +272,8 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
         env_info(growth->controller->env, "controller: cannot add partitions to topic %.*s: %s",
                  (int)requested->name.size, requested->name.data, growth->text.text);
     } else if (!request->validate_only) {
+        audit_about(&growth->controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC,
+                    requested->name.data, (size_t)requested->name.size);
         controller_audit(growth->controller, call,
                          "increased the partitions of topic %.*s to %" PRId32,
                          (int)requested->name.size, requested->name.data, requested->count);

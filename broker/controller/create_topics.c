@@ -313,6 +313,7 @@ static void log_result(const struct creation *creation, enum kafka_error error)
                     (int)creation->requested->name.size, creation->requested->name.data,
                     creation->text.text);
     } else if (!request->validate_only) {
+        audit_about_topic(&creation->controller->audit, creation->name);
         controller_audit(creation->controller, call,
                          "created topic %s with %" PRId32 " partition(s) and replication factor %d",
                          creation->name, creation->result->num_partitions,

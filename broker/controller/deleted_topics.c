@@ -264,6 +264,7 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
+    audit_about_topic(&controller->audit, topic->name);
     controller_audit(controller, call, "deleted topic %s with %d partition(s)%s", topic->name,
                      (int)topic->partition_count,
                      is_held != should_hold ? "; too many were deleted at once to hold it" : "");
@@ -349,6 +350,8 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         if (is_crowded ? is_expired || kept > KEPT_PARTS
                        : is_expired && records.count < STORED_PARTS_MAX) {
             held_topic_remove(&records, &entry->topic);
+            audit_about(&audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, entry->topic.name.data,
+                        (size_t)entry->topic.name.size);
             audit_add(&audit, "the controller",
                       "ended the hold of deleted topic %.*s with id %s: %s",
                       (int)entry->topic.name.size, entry->topic.name.data,
@@ -811,6 +814,8 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         stored_table_delete(records, STORED_DELETED_BACKUPS, UUID_TEXT(&topic.topic_id));
     }
     held_topic_remove(records, &topic);
+    audit_about(&controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, topic.name.data,
+                (size_t)topic.name.size);
     controller_audit(controller, call, "undeleted topic %.*s with id %s", (int)topic.name.size,
                      topic.name.data, UUID_TEXT(&topic.topic_id));
 }

@@ -129,6 +129,7 @@ static enum kafka_error elect(struct election_request *election, const struct im
     }
     ASSERT(after.leader != partition->leader && after.leader_epoch > partition->leader_epoch);
     name_set_add(&election->moved, key, sizeof key);
+    audit_about_topic(&election->controller->audit, topic->name);
     controller_audit(election->controller, election->call,
                      "elected broker %" PRId32 " as the leader of %s-%" PRId32 " in %s election",
                      after.leader, topic->name, id,

@@ -110,9 +110,11 @@ static enum kafka_error start_reassignment(struct reassign_context *context,
         for (int32_t i = 0; i < target.count; i++) {
             bytes_printf(&ids, "%s%" PRId32, i > 0 ? "," : "", target.ids[i]);
         }
+        audit_about_topic(&context->controller->audit, context->topic->name);
         controller_audit(context->controller, context->call,
-                         "reassigned %s-%" PRId32 " to brokers %s", context->topic->name,
-                         current->partition, (const char *)ids.data);
+                         "reassigned %s-%" PRId32 " to brokers %s (was %s)", context->topic->name,
+                         current->partition, (const char *)ids.data,
+                         ids_text(current->replicas).text);
     }
     return 0;
 }
@@ -141,6 +143,7 @@ static enum kafka_error cancel_reassignment(struct reassign_context *context,
     struct image_partition after;
     bool changed = partition_change_add(&change, context->records, &after);
     ASSERT(changed && !is_reassigning(&after));
+    audit_about_topic(&context->controller->audit, context->topic->name);
     controller_audit(context->controller, context->call,
                      "cancelled the reassignment of %s-%" PRId32, context->topic->name,
                      current->partition);

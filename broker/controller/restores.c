@@ -151,6 +151,7 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     }
     put_restore(update->records, image, row);
     put_new_partitions(update, row);
+    audit_about_topic(&update->controller->audit, name);
     controller_audit(update->controller, update->call,
                      "created topic %s with %" PRId32 " partition(s) for a restore", name,
                      row->partition_count);
@@ -249,6 +250,7 @@ void take_over_topic_handle(struct controller *controller, struct api_call *call
     } else if (!row->is_taking_over) {
         row->is_taking_over = true;
         put_restore(records, controller->image, row);
+        audit_about_topic(&controller->audit, topic->name);
         controller_audit(controller, call, "began to take over the segments of topic %s",
                          topic->name);
     }

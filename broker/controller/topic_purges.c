@@ -121,6 +121,8 @@ static void put_purge(struct controller *controller, const struct api_call *call
     purge->finished_offset = purge->pending.count == 0 ? image_offset(controller->image) + 1 : 0;
     stored_table_put(records, controller->image, STORED_TOPIC_PURGES, UUID_TEXT(id), purge);
     if (purge->pending.count == 0) {
+        audit_about(&controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, purge->name.data,
+                    (size_t)purge->name.size);
         controller_audit(controller, call, "finished the purge of topic %.*s with id %s",
                          (int)purge->name.size, purge->name.data, UUID_TEXT(id));
     }
@@ -190,6 +192,8 @@ void topic_purges_begin(struct controller *controller, struct api_call *call,
         record_list_truncate(records, 0);
         return;
     }
+    audit_about(&controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, purge.name.data,
+                (size_t)purge.name.size);
     controller_audit(controller, call, "purged deleted topic %.*s with id %s", (int)purge.name.size,
                      purge.name.data, UUID_TEXT(&id));
     put_purge(controller, call, &id, &purge, records);

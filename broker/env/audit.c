@@ -1,6 +1,13 @@
 #include "broker/env/audit.h"
 
+#include "broker/env/history_event.h"
 #include "common/base/printable.h"
+
+struct audit_object {
+    size_t first_line;
+    enum history_kind kind;
+    enum history_object type;
+};
 
 static const struct audit_output *process_output;
 
@@ -31,8 +38,66 @@ void audit_add(struct audit_batch *batch, const char *subject, const char *fmt, 
     va_end(args);
 }
 
+void audit_about(struct audit_batch *batch, enum history_kind kind, enum history_object type,
+                 const char *name, size_t name_size)
+{
+    struct audit_object object = {batch->line_count, kind, type};
+    bytes_append(&batch->objects, &object, sizeof object);
+    bytes_append(&batch->objects, name, name_size);
+    bytes_append(&batch->objects, "", 1);
+}
+
+void audit_about_topic(struct audit_batch *batch, const char *topic)
+{
+    audit_about(batch, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC, topic, strlen(topic));
+}
+
+void audit_about_group(struct audit_batch *batch, const char *group)
+{
+    audit_about(batch, HISTORY_CHANGE, HISTORY_OBJECT_GROUP, group, strlen(group));
+}
+
+/* Applies the objects from position *at on that begin at or before `line`. */
+static void take_objects(const struct audit_batch *batch, size_t line, size_t *at,
+                         struct history_event *event)
+{
+    while (*at < batch->objects.size) {
+        struct audit_object object;
+        memcpy(&object, batch->objects.data + *at, sizeof object);
+        if (object.first_line > line) {
+            return;
+        }
+        event->kind = object.kind;
+        event->object_type = object.type;
+        event->name = (const char *)batch->objects.data + *at + sizeof object;
+        *at += sizeof object + strlen(event->name) + 1;
+    }
+}
+
+static void add_to_history(struct env *env, const struct audit_batch *batch)
+{
+    /* The words of the subject after the address belong to each line. */
+    const char *line = (const char *)batch->text.data;
+    AUTO_FREE char *principal = mem_strdup(line);
+    printable_replace(principal);
+    char *address = strstr(principal, " at ");
+    char *words = address != NULL ? strchr(address + strlen(" at "), ' ') : NULL;
+    if (words != NULL) {
+        *words++ = '\0';
+    }
+    struct history_event event = {.kind = HISTORY_CHANGE, .principal = principal};
+    for (size_t i = 0, at = 0; i < batch->line_count; i++) {
+        line += strlen(line) + 1;
+        take_objects(batch, i, &at, &event);
+        history_record(env, &event, "%.400s%s%s%s", words != NULL ? words : "",
+                       words != NULL ? " " : "", line,
+                       batch->is_unconfirmed ? " (unconfirmed)" : "");
+    }
+}
+
 void audit_discard(struct audit_batch *batch)
 {
+    bytes_free(&batch->objects);
     bytes_free(&batch->text);
     *batch = (struct audit_batch){0};
 }
@@ -58,6 +123,10 @@ bool audit_next_record(const struct audit_batch *batch, size_t *at, struct bytes
 void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed)
 {
     batch->is_unconfirmed = !is_confirmed;
+    if (batch->line_count > 0) {
+        add_to_history(env, batch);
+    }
+    bytes_free(&batch->objects);
     if (process_output != NULL && batch->line_count > 0) {
         process_output->submit(*batch);
         *batch = (struct audit_batch){0};

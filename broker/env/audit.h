@@ -10,11 +10,13 @@
 #pragma once
 
 #include "broker/env/env.h"
+#include "common/base/history_kinds.h"
 
 /* A zeroed batch is empty. */
 struct audit_batch {
     struct bytes text; /* The subject and then the lines, each terminated by NUL. */
     size_t line_count;
+    struct bytes objects; /* For each call of audit_about(), a struct audit_object and the name. */
     /* The change was appended, but this node cannot tell whether it will be committed. */
     bool is_unconfirmed;
 };
@@ -35,6 +37,12 @@ void audit_add(struct audit_batch *batch, const char *subject, const char *fmt, 
     __attribute__((format(printf, 3, 4)));
 void audit_vadd(struct audit_batch *batch, const char *subject, const char *fmt, va_list args)
     __attribute__((format(printf, 3, 0)));
+/* Gives the kind and the object under which the node's history lists the lines that follow. The
+ * default is HISTORY_CHANGE without an object. `name` need not be NUL-terminated. */
+void audit_about(struct audit_batch *batch, enum history_kind kind, enum history_object type,
+                 const char *name, size_t name_size);
+void audit_about_topic(struct audit_batch *batch, const char *topic);
+void audit_about_group(struct audit_batch *batch, const char *group);
 /* These leave the batch empty. Discard a batch only if its changes certainly had no effect. */
 void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed);
 void audit_discard(struct audit_batch *batch);

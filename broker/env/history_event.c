@@ -7,7 +7,7 @@ void history_record(struct env *env, const struct history_event *event, const ch
     if (env->history == NULL) {
         return;
     }
-    char text[LOGGER_MESSAGE_BYTES];
+    char text[4096];
     va_list args;
     va_start(args, fmt);
     vsnprintf(text, sizeof text, fmt, args);

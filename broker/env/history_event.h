@@ -17,6 +17,8 @@ struct history_event {
     const int32_t *partition; /* May be NULL. */
     int64_t count;            /* 0 means 1. */
     const char *principal;    /* "PRINCIPAL" or "PRINCIPAL at ADDRESS", or NULL. */
+    const int64_t *key;       /* Identifies an event that several nodes record, or NULL. */
+    bool needs_unclean_election; /* Ignores the event unless the history has one of this topic. */
 };
 
 struct history_recorder {
@@ -25,6 +27,6 @@ struct history_recorder {
 };
 
 /* Records an event at the current time, unless the node keeps no history. It never blocks or fails.
- * The text is truncated to LOGGER_MESSAGE_BYTES, and must contain no secret. */
+ * The text is truncated to 4 KiB, and must contain no secret. */
 void history_record(struct env *env, const struct history_event *event, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));

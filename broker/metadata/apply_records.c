@@ -267,6 +267,9 @@ enum err image_apply_slice(struct image *image, struct image_delta *delta,
             reader->has_batch = false;
             image_set_position(image, batch->base_offset + batch->last_delta, batch->epoch,
                                batch->max_timestamp_ms);
+            if (delta != NULL && delta->observer != NULL) {
+                delta->observer->batch_end(delta->observer, image);
+            }
         }
     }
     return error;

@@ -19,6 +19,10 @@ static const struct uuid *uuids_copy(struct arena *arena, const struct uuid *ids
 static void put_broker(struct apply_ctx *ctx, struct broker_node *node)
 {
     int32_t id = node->pub.id;
+    const struct image_broker *old = image_broker(ctx->image, id);
+    if (old != NULL && ctx->delta != NULL && ctx->delta->observer != NULL) {
+        ctx->delta->observer->broker(ctx->delta->observer, old, &node->pub);
+    }
     pmap_put(&ctx->image->brokers, KEY_ID(id), &node->value);
     delta_broker(ctx->delta, id);
 }

@@ -227,6 +227,10 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
     if (accepts_data_loss(record, old, &partition)) {
         partition.clean_since_epoch = partition.leader_epoch;
     }
+    if (ctx->delta != NULL && ctx->delta->observer != NULL) {
+        const char *topic = image_topic_by_id(ctx->image, &record->topic_id)->name;
+        ctx->delta->observer->partition(ctx->delta->observer, topic, old, &partition);
+    }
     return put_partition(ctx, &record->topic_id, &partition);
 }
 

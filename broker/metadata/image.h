@@ -233,6 +233,15 @@ struct image_delta_configs {
     const char *name;
 };
 
+/* Sees each change of an existing partition or broker, and the image after each batch. */
+struct image_observer {
+    void (*partition)(struct image_observer *observer, const char *topic,
+                      const struct image_partition *before, const struct image_partition *after);
+    void (*broker)(struct image_observer *observer, const struct image_broker *before,
+                   const struct image_broker *after);
+    void (*batch_end)(struct image_observer *observer, const struct image *image);
+};
+
 /* The changes made by one or more calls to image_apply_*. Zero-initialise it before use. A topic
  * that is created and deleted within one delta is not listed. */
 struct image_delta {
@@ -249,6 +258,7 @@ struct image_delta {
     size_t entry_count;
     bool features;
     bool released_topics; /* A held topic or a backup may have been purged or undeleted. */
+    struct image_observer *observer; /* The caller may set this. */
     struct image_delta_state *state; /* private to the metadata module */
 };
 

@@ -15,6 +15,8 @@
       "1 if the node is ready, as /readyz reports it, and otherwise 0.")                           \
     X(METRIC_CLOCK_IN_DOUBT, "barnabas_clock_in_doubt", "gauge", "",                               \
       "1 if the wall clock has jumped or disagrees with other nodes, so that expiry ignores it.")  \
+    X(METRIC_UNACKNOWLEDGED_LOSSES, "barnabas_unacknowledged_losses", "gauge", "",                 \
+      "Reports of lost records in this broker's history that no operator has acknowledged.")       \
     X(METRIC_BROKER_STATE, "kafka_server_kafkaserver_brokerstate", "gauge", "",                    \
       "1: starting, 2: recovering, 3: running, 6: in controlled shutdown, 7: stopping.")           \
     X(METRIC_LOOP_DELAY, "barnabas_event_loop_delay_seconds", "histogram", "",                     \

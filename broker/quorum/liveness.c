@@ -77,6 +77,12 @@ int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id)
     return last_ms;
 }
 
+bool quorum_has_live_leader(const struct quorum *quorum)
+{
+    return quorum->role == QUORUM_LEADER ||
+           (quorum->role == QUORUM_FOLLOWER && quorum->follower.leader_alive);
+}
+
 void quorum_suspect_leader(struct quorum *quorum)
 {
     quorum->follower.suspect_id = quorum->election.leader_id;

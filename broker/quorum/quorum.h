@@ -349,6 +349,9 @@ void quorum_set_disk_hung(struct quorum *quorum, bool is_hung);
 /* Returns the metadata log, or NULL until it has been opened. */
 struct log *quorum_log(const struct quorum *quorum);
 
+/* Returns true if this node leads, or fetches from the leader. quorum_leader() keeps naming a dead
+ * leader while no majority can elect another. */
+bool quorum_has_live_leader(const struct quorum *quorum);
 /* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
  * or is not a voter. */
 int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id);

@@ -16,6 +16,7 @@
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower.h"
 
+#include "broker/env/history_event.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
@@ -106,6 +107,30 @@ static bool has_only_unrepairable_damage_from(const struct log *log, int64_t off
            range->next_offset >= log_assigned_end(log);
 }
 
+/* Records above the high watermark were acknowledged at most before an unclean election. A snapshot
+ * of Apache Kafka also raises clean_since_epoch, so the history must confirm that election. */
+static void record_loss(const struct replica *replica, int64_t offset)
+{
+    const struct log *log = replica->log;
+    bool is_committed = offset < replica->high_watermark;
+    struct history_event event = {.kind = HISTORY_RECORDS_LOST,
+                                  .object_type = HISTORY_OBJECT_TOPIC,
+                                  .name = replica->topic,
+                                  .partition = &replica->key.partition,
+                                  .count = log_assigned_end(log) - offset,
+                                  .needs_unclean_election = !is_committed};
+    if (event.count > 0 && !has_only_unrepairable_damage_from(log, offset) &&
+        (is_committed ||
+         log_epoch_at(log, offset) < replica_metadata(replica)->clean_since_epoch)) {
+        history_record(replica->manager->env, &event,
+                       "broker %d discarded %" PRId64 " records of %s-%d (offsets %" PRId64
+                       " to %" PRId64 ") that leader %d lacks; they are set aside in %s",
+                       replica->manager->config.broker_id, event.count, replica->topic,
+                       replica->key.partition, offset, offset + event.count - 1,
+                       replica->following->source, log_dir_path(replica->dir));
+    }
+}
+
 static void truncate_log(struct replica *replica, int64_t offset)
 {
     int64_t first_removed = MAX(offset, log_start(replica->log));
@@ -119,6 +144,7 @@ static void truncate_log(struct replica *replica, int64_t offset)
             replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
             (long long)replica->high_watermark);
     }
+    record_loss(replica, first_removed);
     /* After a crash, the high watermark may be far below the acknowledged records. The leader lacks
      * them after an unclean election, or if it was restored while this broker was down. */
     if (offset < replica->high_watermark || !replica->log_confirmed ||

@@ -115,6 +115,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     } else if (error == KAFKA_NONE && call->principal == NULL) {
         /* The controller audits what it creates in a client's name. */
         struct audit_batch audit = {0};
+        audit_about_topic(&audit, topic->name);
         audit_add(&audit, topic->requester, "auto-created topic %s", topic->name);
         audit_write(topic->creator->env, &audit, true);
     }

@@ -3,6 +3,7 @@
 
 #include "broker/api/fetch_session.h"
 #include "broker/connections/listener_tls.h"
+#include "broker/history/metadata_events.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
@@ -150,6 +151,8 @@ void broker_free(struct broker *broker)
     startup_check_free(broker);
     format_free(broker);
     formatted_dirs_free(broker);
+    metadata_events_free(broker->metadata_events);
+    node_history_free(broker->history);
     clock_check_free(broker);
     memory_budget_close(broker->env);
     mem_free(broker);

@@ -8,6 +8,7 @@
  * of them or none. As in Kafka, ACLs take effect one at a time in log order, and the replicas
  * follow the image. The controller responds only after the last step. */
 
+#include "broker/history/metadata_events.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/image.h"
 #include "broker/metrics/counters.h"
@@ -61,11 +62,41 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
     replicas_begin_update(broker->replicas, broker->image, delta);
 }
 
+static void record_leader(struct broker *broker, int32_t leader_id, int32_t epoch, int64_t key)
+{
+    struct history_event event = {
+        .kind = HISTORY_QUORUM_LEADER, .node_id = &leader_id, .key = &key};
+    history_record(broker->env, &event, "node %d leads the metadata quorum in epoch %d", leader_id,
+                   epoch);
+}
+
+static void watch_quorum(struct env_timer *timer)
+{
+    enum { LOST_AFTER_S = 5 };
+    struct broker *broker = CONTAINER_OF(timer, struct broker, quorum_watch);
+    const struct quorum *quorum = broker->quorum;
+    env_timer_after(broker->env, timer, 1000);
+    if (quorum_has_live_leader(quorum) && quorum_leader(quorum) >= 0) {
+        if (broker->leaderless_s >= LOST_AFTER_S) {
+            /* The outage may end long after the election, so this event is no copy of that one. */
+            record_leader(broker, quorum_leader(quorum), quorum_epoch(quorum), -1);
+        }
+        broker->leaderless_s = 0;
+    } else if (++broker->leaderless_s == LOST_AFTER_S) {
+        history_record(broker->env, &(struct history_event){.kind = HISTORY_QUORUM_LOST},
+                       "node %d has reached no leader of the metadata quorum for %d s",
+                       broker->node_id, LOST_AFTER_S);
+    }
+}
+
 static void on_opened(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
         server_fail(broker, exit_code_for(error), "cannot open the metadata log: %s", text->text);
+    } else if (broker->phase < BROKER_STOPPING) {
+        broker->quorum_watch.fire = watch_quorum;
+        env_timer_after(broker->env, &broker->quorum_watch, 1000);
     }
 }
 
@@ -317,6 +348,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     struct broker *broker = ctx;
     struct publication *p = begin_publication(broker, FROM_LOG, image_clone(broker->image));
     p->batches = mem_dup(committed->batches, committed->size_bytes);
+    p->changes.observer = broker->metadata_events;
     p->base_offset = committed->base_offset;
     p->last_offset = committed->last_offset;
     p->reader.in = wire_in_of(p->batches, committed->size_bytes);
@@ -326,6 +358,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
 void metadata_publisher_install(struct broker *broker, struct image *image)
 {
     struct publication *p = begin_publication(broker, FROM_SNAPSHOT, image);
+    metadata_events_on_snapshot(broker->metadata_events, image);
     image_delta_between(&p->changes, broker->image, image);
     run_slice(&p->resume);
 }
@@ -368,6 +401,10 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
     struct broker *broker = ctx;
     if (leader_id >= 0) {
         env_info(broker->env, "metadata quorum: leader %d in epoch %d", leader_id, epoch);
+        if (epoch != broker->recorded_epoch) {
+            broker->recorded_epoch = epoch;
+            record_leader(broker, leader_id, epoch, epoch);
+        }
         env_timer_cancel(broker->env, &broker->no_leader_warning);
         duplicate_leader_cancel(broker);
     } else if (broker->phase < BROKER_STOPPING && !env_timer_armed(&broker->no_leader_warning)) {

@@ -156,6 +156,11 @@ struct broker {
     struct failure_detector failure_detector;
     struct purge_report purge;
     struct clock_check *clock_check; /* NULL until the directories are formatted. */
+    struct node_history *history;    /* NULL for `barnabasd format`, as is the next field. */
+    struct image_observer *metadata_events;
+    struct env_timer quorum_watch; /* Records a lost quorum in the history. */
+    int64_t leaderless_s;
+    int32_t recorded_epoch; /* The last epoch whose leader this process has recorded. */
     struct own_principals own_principals;
     struct list probes;           /* Liveness probes in progress. */
     int64_t probes_held_until_ms; /* No probe fences a broker before this time. */

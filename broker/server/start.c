@@ -7,6 +7,7 @@
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
 #include "broker/forwarding/relay.h"
+#include "broker/history/metadata_events.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/replica/set_aside_review.h"
 #include "broker/rpc/batch.h"
@@ -331,6 +332,10 @@ void start_open_dirs(struct broker *broker)
     } else {
         env_info(broker->env, "starting barnabasd %s as node %d", version_string(),
                  broker->node_id);
+        broker->history = node_history_new(
+            broker->env, broker->node_id, (broker->settings->roles & BROKER_ROLE_BROKER) != 0,
+            (size_t)memory_plan_value(broker->settings, PLANNED_HISTORY));
+        broker->metadata_events = metadata_events_new(broker->history, &broker->has_caught_up);
         startup_check_begin(broker, broker->settings->metadata_dir, load_state_file);
     }
 }
@@ -345,10 +350,21 @@ static bool listen_all(struct broker *broker)
     return error == ERR_NONE;
 }
 
-static void on_clock_loaded(struct broker *broker)
+static void on_history_loaded(void *ctx)
 {
+    struct broker *broker = ctx;
     if (finish_dir_step(broker) && (broker->sockets.listener_count > 0 || listen_all(broker))) {
         open_quorum(broker);
+    }
+}
+
+static void on_clock_loaded(struct broker *broker)
+{
+    if (finish_dir_step(broker)) {
+        broker->dirs_waiting = 1;
+        node_history_open(broker->history, log_dir_path(server_metadata_dir(broker)),
+                          broker->found[broker->settings->metadata_dir_index].clean_shutdown,
+                          on_history_loaded, broker);
     }
 }
 

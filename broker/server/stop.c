@@ -2,6 +2,7 @@
  * started are skipped, so a failed startup uses the same path. */
 #include "broker/connections/host_limits.h"
 #include "broker/env/client_job.h"
+#include "broker/history/node_history.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
@@ -66,10 +67,17 @@ static bool may_close(const struct broker *broker, int i)
            (is_recovered || broker->found[i].clean_shutdown);
 }
 
+static void on_history_written(void *ctx)
+{
+    server_schedule_step(ctx, stop_close_dirs);
+}
+
 void stop_close_dirs(struct broker *broker)
 {
     broker->stop_waits = broker->dirs_waiting > 0;
-    if (broker->stop_waits) {
+    const char *failure = broker->exit_code != BROKER_EXIT_OK ? broker->why : NULL;
+    if (broker->stop_waits ||
+        !node_history_close(broker->history, failure, on_history_written, broker)) {
         return;
     }
     int64_t epoch = broker->durability.withholds_epoch ? -1 : broker->registration.broker_epoch;
@@ -121,6 +129,7 @@ void stop_cancel_tasks(struct broker *broker)
 {
     scrape_finish(broker);
     env_timer_cancel(broker->env, &broker->no_leader_warning);
+    env_timer_cancel(broker->env, &broker->quorum_watch);
     cluster_id_cancel(broker);
     duplicate_leader_cancel(broker);
     liveness_probe_cancel_all(broker);

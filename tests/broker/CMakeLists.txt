@@ -5,6 +5,7 @@ unit_test(test_wrong_metadata SOURCES test_wrong_metadata.c three_broker_fixture
 unit_test(test_set_aside_review SOURCES test_set_aside_review.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_adopt SOURCES test_adopt.c node_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_audit SOURCES test_audit.c sample_requests.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_history SOURCES test_history.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_broker_client SOURCES test_broker_client.c USES rpc simenv)
 unit_test(test_client_quotas SOURCES test_client_quotas.c single_broker_fixture.c USES server simenv)
 unit_test(test_client_statistics SOURCES test_client_statistics.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

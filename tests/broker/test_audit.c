@@ -263,7 +263,7 @@ static void add_voter(struct raw_conn *c)
     raw_conn_call(c, WIRE_ADD_RAFT_VOTER, 0, request, &arena);
 }
 
-/* Each change has one line in the whole cluster, and the line has no value or secret. */
+/* Each change has one line in the whole cluster, and the line has no secret. */
 static void test_administrative_changes(void **state)
 {
     (void)state;
@@ -271,10 +271,11 @@ static void test_administrative_changes(void **state)
         void (*change)(struct raw_conn *c);
         const char *line;
     } cases[] = {
-        {set_config, "changed the configs of topic \"t\": set retention.ms"},
+        {set_config,
+         "changed the configs of topic \"t\": set retention.ms=86400000 (was the default)"},
         {set_quota, "set the quota producer_byte_rate=1024 of user 'bob'"},
         {set_credential, "set the SCRAM-SHA-256 credential of user 'bob'"},
-        {reassign, "reassigned t-0 to brokers 2,1"},
+        {reassign, "reassigned t-0 to brokers 2,1 (was 1,2)"},
         {elect_preferred, "elected broker 2 as the leader of t-0 in a preferred election"},
         {move_to_dir, "assigned t-0 to the log directory /data/b"},
         {remove_voter, "removed voter 3"},

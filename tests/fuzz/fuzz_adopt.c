@@ -1,8 +1,12 @@
 /* Fuzzes ListAdoptable, InspectStray and AdoptTopic on a simulated broker that has one stray.
  *
- * The input alternates between the bodies of the last two. A zero topic id selects the stray's. */
+ * The input alternates between the bodies of the last two. A zero topic id selects the stray's.
+ * The same bytes also serve as the end of the history file, and as the history's requests. */
+#include "broker/history/file.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/acknowledge_losses.h"
 #include "common/wire/messages/adopt_topic.h"
+#include "common/wire/messages/describe_history.h"
 #include "common/wire/messages/inspect_stray.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
@@ -35,6 +39,24 @@ static bool run_step(struct raw_conn *conn, struct uuid id, struct wire_in *in)
     return true;
 }
 
+static void call_history(struct raw_conn *conn, struct wire_in in)
+{
+    LOCAL_ARENA(arena);
+    struct describe_history_request describe;
+    struct acknowledge_losses_request acknowledge;
+    if (wire_decode(&wire_describe_history_request, 0, &in, &describe, &arena) != ERR_NONE ||
+        wire_decode(&wire_acknowledge_losses_request, 0, &in, &acknowledge, &arena) != ERR_NONE) {
+        return;
+    }
+    const struct describe_history_response *page =
+        raw_conn_call(conn, WIRE_DESCRIBE_HISTORY, 0, &describe, &arena);
+    ASSERT(describe.max_events <= 0 || page->events.count <= describe.max_events);
+    acknowledge.incarnation ^= page->incarnation;
+    const struct acknowledge_losses_response *result =
+        raw_conn_call(conn, WIRE_ACKNOWLEDGE_LOSSES, 0, &acknowledge, &arena);
+    ASSERT(result->unacknowledged_losses >= 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct three_brokers *cluster = three_brokers_new(1, ONE_BROKER);
@@ -45,11 +67,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sim_disk_remove(broker->node, "/data/a/__cluster_metadata-0");
     nodes_format(broker, &(struct broker_format_options){.ignores_formatted = true,
                                                          .keeps_partitions = true});
+    LOCAL_BYTES(history);
+    (void)sim_disk_get(broker->node, "/data/a/" HISTORY_FILE, &history);
+    bytes_append(&history, data, size);
+    sim_disk_put(broker->node, "/data/a/" HISTORY_FILE, history.data, history.size);
     brokers_start(cluster, 1);
     struct raw_conn *conn = raw_conn_new(broker);
     struct wire_in in = wire_in_of(data, size);
     for (int i = 0; i < STEPS_MAX && run_step(conn, id, &in); i++) {
     }
+    call_history(conn, wire_in_of(data, size));
     raw_conn_free(conn);
     three_brokers_free(cluster);
     return 0;

@@ -1,5 +1,6 @@
 /* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
 #include "broker/api/handlers.h"
+#include "broker/api/history.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/config/broker_config.h"
 #include "broker/log/dir/dir_account.h"
@@ -211,6 +212,7 @@ void statistics_begin_broker(struct statistics_call *call)
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);
+    api_history_fill_statistics(request, out);
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);
     out->doubted_clocks.count = api->statistics.doubted_clock_count;

@@ -88,6 +88,7 @@ void explain_audit(struct healing *healing, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
+    audit_about(&healing->audit, HISTORY_HEALING, HISTORY_OBJECT_NONE, "", 0);
     audit_vadd(&healing->audit, "self-healing", fmt, args);
     va_end(args);
 }

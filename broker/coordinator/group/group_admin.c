@@ -287,6 +287,7 @@ static enum kafka_error remove_and_audit(struct coordinator_call *call, struct g
         *audit = arena_alloc(call->arena, sizeof **audit);
         **audit = (struct shard_audit){.shard = shard, .start_offset = start_offset};
     }
+    audit_about(&(*audit)->batch, HISTORY_CHANGE, HISTORY_OBJECT_GROUP, id.data, (size_t)id.size);
     audit_add(&(*audit)->batch, deletion->requester, "deleted %sgroup %.*s",
               *finished && error == KAFKA_NONE ? "" : "some offsets of ", (int)id.size, id.data);
     return error;

@@ -55,6 +55,7 @@ static bool continue_removal(struct coordinator_timer *timer)
         coordinator_timer_after(shard, timer, 0);
     } else {
         struct audit_batch audit = {0};
+        audit_about_group(&audit, id);
         audit_add(&audit, requester, "deleted group %s", id);
         coordinator_audit(shard, &audit, start_offset, KAFKA_NONE);
     }

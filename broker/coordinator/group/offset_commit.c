@@ -8,6 +8,8 @@
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/env/history_event.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
@@ -74,6 +76,10 @@ struct commit {
     struct memory_account *account;
     int64_t admitted_bytes;
     const struct image_topic *admitted_topic; /* The topic of the last new offset. */
+    bool may_reset; /* The request is an OffsetCommit from outside the group. */
+    bool is_from_tool;
+    int32_t reset_count;
+    struct bytes resets; /* Describes the first few. */
 };
 
 static void begin_commit(struct commit *commit)
@@ -162,6 +168,42 @@ static enum kafka_error check_partition(struct commit *commit, const struct imag
                : KAFKA_NONE;
 }
 
+/* A consumer that assigns its own partitions sends the same request as an operator who resets
+ * offsets. Only the client id or a step backwards distinguishes them. */
+static void note_reset(struct commit *commit, const struct offset_commit_key *key, int64_t offset)
+{
+    enum { LISTED_MAX = 12 };
+    const struct committed_offset *old =
+        commit->group != NULL ? offsets_find(&commit->group->offsets, key->topic, key->partition)
+                              : NULL;
+    int64_t old_offset = old != NULL ? offset_latest_value(old)->offset : -1;
+    bool is_reset = commit->is_from_tool ? offset != old_offset : offset < old_offset;
+    if (is_reset && commit->reset_count++ < LISTED_MAX) {
+        bytes_printf(&commit->resets, "%s%s-%d to %" PRId64 " (was %" PRId64 ")",
+                     commit->resets.size > 0 ? ", " : "", key->topic.data, key->partition, offset,
+                     old_offset);
+    }
+}
+
+static bool is_admin_tool(struct wire_str client_id)
+{
+    static const char *const prefixes[] = {"barnabas", "adminclient"};
+    return ARRAY_ANY(prefix, prefixes, ARRAY_LENGTH(prefixes),
+                     client_id.size >= (int32_t)strlen(*prefix) &&
+                         memcmp(client_id.data, *prefix, strlen(*prefix)) == 0);
+}
+
+static void record_resets(const struct commit *commit, const struct coordinator_call *call)
+{
+    struct history_event event = {.kind = HISTORY_CHANGE,
+                                  .object_type = HISTORY_OBJECT_GROUP,
+                                  .name = wire_str_dup(call->arena, commit->group_id),
+                                  .principal = coordinator_requester(call)};
+    history_record(commit->service->env, &event,
+                   "requested a reset of %d offset(s) of group %.255s: %s", commit->reset_count,
+                   event.name, (const char *)commit->resets.data);
+}
+
 /* Adds one partition's offset to the batch, and returns the partition's own error. */
 static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
                                    int32_t partition, int64_t offset, int32_t leader_epoch,
@@ -193,6 +235,9 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
         commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* The other error is fatal to Java. */
     }
     save_held_offset(commit, topic, partition);
+    if (commit->may_reset) {
+        note_reset(commit, &key, offset);
+    }
     struct offset_commit_value value = {
         .offset = offset,
         .leader_epoch = leader_epoch,
@@ -220,6 +265,10 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
     if (error == KAFKA_NONE) {
         error = coordinator_append(&commit->batch);
     }
+    if (error == KAFKA_NONE && commit->reset_count > 0) {
+        record_resets(commit, call);
+    }
+    bytes_free(&commit->resets);
     if (error == KAFKA_NONE) {
         coordinator_respond(call, commit->batch.shard, fail);
         return;
@@ -282,6 +331,8 @@ void group_offset_commit(struct groups *service, struct coordinator_call *call)
                             .has_group_errors = call->api_version >= 9,
                             .retention_ms = request->retention_time_ms,
                             .account = call->account};
+    commit.may_reset = commit.committer.generation < 0;
+    commit.is_from_tool = commit.may_reset && is_admin_tool(call->client_id);
     begin_commit(&commit);
     ADD_OFFSETS(&commit, call->arena, request, response)
     finish_commit(&commit, call, fail_commit);

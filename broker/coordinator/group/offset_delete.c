@@ -179,6 +179,9 @@ static bool delete_partitions(struct offset_deletion *d,
                      : KAFKA_NONE;
         if (d->error == KAFKA_NONE && offset != NULL &&
             !mark_visited(&offset->visited_by, d->serial)) {
+            if (d->audit.line_count == 0) {
+                audit_about_group(&d->audit, d->group->id);
+            }
             audit_add(&d->audit, d->subject, "%.*s-%d", (int)in->name.size, in->name.data,
                       (int)partition);
             d->error = add_tombstone(&d->batch, d->group, in->name, partition);

@@ -10,6 +10,7 @@
  * and aborted records, so the cleaner visits them again and the aborted transactions are rebuilt.
  *
  * Failure modes: a repair waits for other jobs on its segment, and is cancelled by a truncation. */
+#include "broker/env/history_event.h"
 #include "broker/log/repair/patch.h"
 
 enum repair_source { SOURCE_REPLICA, SOURCE_LOCAL, SOURCE_SKIP };
@@ -164,6 +165,14 @@ static void report_result(struct log *log, const struct repair_task *t)
     struct log_damage_stats *stats = &log->dir->damage_stats;
     if (t->source == SOURCE_SKIP) {
         stats->skipped++;
+        struct history_event loss = {.kind = HISTORY_RECORDS_LOST,
+                                     .object_type = HISTORY_OBJECT_TOPIC,
+                                     .name = log->entry != NULL ? log->entry->topic : NULL,
+                                     .count = range->next_offset - range->first_offset};
+        history_record(log->env, &loss,
+                       "the damaged offsets %" PRId64 " to %" PRId64
+                       " of %s were skipped; their bytes are set aside in %s",
+                       range->first_offset, range->next_offset - 1, log->name, log->path);
         log_report(log, LOGGER_WARN,
                    "skipped the damaged offsets %" PRId64 " to %" PRId64
                    " of %s; their bytes are in %s/%020" PRId64 SKIPPED_SUFFIX,

@@ -1,6 +1,7 @@
 /* The metrics whose number does not grow with topics or groups. */
 #include "broker/api/fetch_session.h"
 #include "broker/env/trusted_clock.h"
+#include "broker/history/node_history.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
@@ -315,6 +316,7 @@ bool scrape_node(struct scrape *scrape)
     samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
     const struct trusted_clock *clock = broker->env->trusted_clock;
     samples_add(out, METRIC_CLOCK_IN_DOUBT, NULL, clock != NULL && clock_is_in_doubt(clock->state));
+    samples_add(out, METRIC_UNACKNOWLEDGED_LOSSES, NULL, node_history_loss_count(broker->history));
     add_client_memory(broker->env, out);
     bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
     if (is_open) {

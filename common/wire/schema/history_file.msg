@@ -7,7 +7,7 @@ data history_stored_event versions 0 flexible 0-
   node_id int32 0-
   object_type int8 0-
   names []string 0-
-  name_hashes []int32 0-  # The CRC-32C of each object's name, including those in `names`.
+  name_hashes []int32 0-  # The CRC-32C of each object's name, including those in `names`. Sorted.
   partition int32 0-
   count int64 0-
   principal string 0-
@@ -20,7 +20,7 @@ data history_stored_state versions 0 flexible 0-
   dropped_until_ms int64 0-
   alive_ms int64 0-
   is_stopped bool 0-
-  metadata_offset int64 0-  # The first offset and the epoch of the last metadata batch that was examined, or -1.
+  metadata_offset int64 0-  # The last offset and the epoch of the last metadata batch that was examined, or -1.
   metadata_epoch int32 0-
   last_loss int64 0-
   acknowledged_loss int64 0-

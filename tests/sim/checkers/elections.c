@@ -6,12 +6,16 @@
  *   consult has more of those records.
  * - After such a loss, every partition gets a leader, and each replica rejoins the ISR or reports
  *   why it cannot.
+ * - Before the winner of an unclean election leads, a broker's history reports a loss for an
+ *   operator to acknowledge. No history reports a loss in a topic that had no such election.
  *
  * An offset and its leader epoch identify a record, so the logs are compared by their epochs. */
 #include "tests/sim/checkers/elections.h"
 
 #include <string.h>
 
+#include "broker/history/node_history.h"
+#include "broker/history/summary.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
@@ -44,6 +48,8 @@ struct reported_election {
     struct uuid topic_id;
     int32_t partition;
     int32_t epoch;
+    char topic[256];
+    bool is_in_history;
 };
 
 struct election_checker {
@@ -61,6 +67,7 @@ struct election_checker {
     int64_t watch_until_us; /* Until then, the logs are checked after every event. */
     int64_t next_recovery_check_us;
     struct backup_reports backups;
+    int64_t checked_sequences[SERVERS_MAX]; /* In each running server's history. */
     bool has_loss;
     struct err_text pending; /* What has not recovered from the loss yet. */
 };
@@ -132,8 +139,9 @@ static bool check_elections(void *ctx, const struct image_topic *topic)
         }
         if (after->recovery == IMAGE_RECOVERING &&
             unclean_count(self->controller) > self->unclean_counts[at]) {
-            *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) =
-                (struct reported_election){topic->id, i, after->leader_epoch};
+            struct reported_election election = {topic->id, i, after->leader_epoch, "", false};
+            snprintf(election.topic, sizeof election.topic, "%s", topic->name);
+            *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) = election;
         }
         if (after->clean_since_epoch == after->leader_epoch) {
             check_winner(self, topic->name, before, after);
@@ -168,6 +176,64 @@ static void check_controller(struct election_checker *self, const struct server 
     image_free(*previous);
     *previous = image_clone(image);
     self->unclean_counts[server->id - 1] = unclean_count(server);
+}
+
+static void check_loss_event(struct election_checker *self, const struct server *server,
+                             const struct history_stored_event *event)
+{
+    bool has_cause = false;
+    for (size_t i = 0; i < self->reported_count; i++) {
+        struct reported_election *election = &self->reported[i];
+        if (event_summary_covers(event, wire_str(election->topic)) &&
+            (event->partition < 0 || event->partition == election->partition)) {
+            has_cause = true;
+            election->is_in_history |= event->loss > 0;
+        }
+    }
+    if (!has_cause) {
+        report_violation(&self->status,
+                         "server %d reports a loss without an unclean election: %.*s", server->id,
+                         event->text.size, event->text.data);
+    }
+}
+
+static void check_history(struct election_checker *self, const struct server *server)
+{
+    if (server->broker == NULL || server->broker->quorum == NULL) {
+        return;
+    }
+    const struct event_store *store = server->broker->history->store;
+    int64_t *checked = &self->checked_sequences[server->id - 1];
+    for (const struct event_entry *entry = event_store_previous(store, NULL);
+         entry != NULL && entry->event.sequence > *checked;
+         entry = event_store_previous(store, entry)) {
+        if (history_kind_info(entry->event.kind)->event_class == HISTORY_CLASS_LOSSES) {
+            check_loss_event(self, server, &entry->event);
+        }
+    }
+    *checked = store->last_sequence;
+}
+
+/* An election that a controller has counted may not have been committed, hence the state. */
+static void check_loss_is_reported(void *ctx, struct replica *replica)
+{
+    struct election_checker *self = ctx;
+    if (!replica->leading) {
+        return;
+    }
+    FOR_EACH(election, self->reported, self->reported_count) {
+        const struct image_partition *partition =
+            election->is_in_history ? NULL : replica_metadata(replica);
+        if (partition != NULL && election->partition == replica->key.partition &&
+            uuid_equal(&election->topic_id, &replica->key.topic_id) &&
+            election->epoch == partition->leader_epoch &&
+            (partition->clean_since_epoch == election->epoch ||
+             partition->recovery == IMAGE_RECOVERING)) {
+            report_violation(&self->status,
+                             "no history reports the unclean election of %s-%d in epoch %d",
+                             election->topic, election->partition, election->epoch);
+        }
+    }
 }
 
 /* A log that has lost its leader-epoch-checkpoint still has its remote records. The comparison
@@ -279,6 +345,10 @@ static void visit_replicas(struct election_checker *self,
 
 static void check_logs(struct election_checker *self)
 {
+    FOR_EACH(server, self->run->servers, self->run->server_count) {
+        check_history(self, server);
+    }
+    visit_replicas(self, check_loss_is_reported);
     visit_replicas(self, check_leader);
     for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
         memset(self->logs[i].held, 0, sizeof self->logs[i].held);
@@ -325,6 +395,7 @@ void election_checker_on_server_exit(struct simulation *run, const struct server
     for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
         run->elections->logs[i].held[server->id - 1] = 0;
     }
+    run->elections->checked_sequences[server->id - 1] = 0;
     image_free(run->elections->images[server->id - 1]);
     run->elections->images[server->id - 1] = NULL;
 }

@@ -144,6 +144,9 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
                 wire_str(exists ? NULL : UNKNOWN_PARTITION_MESSAGE)};
             if (exists) {
                 partition_set_add(&change->partitions, (struct partition_id){topic->id, index}, 0);
+                if (change->audit.line_count == 0) {
+                    audit_about_group(&change->audit, wire_str_dup(call->arena, c->group_id));
+                }
                 audit_add(&change->audit, subject, "%s-%d to %lld", topic->name, index,
                           (long long)in->partitions.items[p].start_offset);
             }
@@ -213,6 +216,9 @@ static void plan_deletion(struct offsets_change *c, const struct modern_group *g
             continue;
         }
         out->topic_id = topic->id;
+        if (change->audit.line_count == 0) {
+            audit_about_group(&change->audit, group->base->id);
+        }
         audit_add(&change->audit, subject, "%s", topic->name);
         for (int32_t p = 0; p < topic->partition_count; p++) {
             partition_set_add(&change->partitions, (struct partition_id){topic->id, p}, 0);

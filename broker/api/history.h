@@ -1,0 +1,11 @@
+/* DescribeHistory and AcknowledgeLosses, two private APIs (broker/docs/history.md). */
+#pragma once
+
+struct describe_statistics_response_broker;
+struct request;
+
+void api_describe_history(struct request *request);
+void api_acknowledge_losses(struct request *request);
+/* Adds the last sequence and the unacknowledged losses to a DescribeStatistics response. */
+void api_history_fill_statistics(struct request *request,
+                                 struct describe_statistics_response_broker *out);

@@ -1,0 +1,1 @@
+module(history USES log metadata env wire base)

@@ -1,0 +1,156 @@
+#include "broker/history/event_store.h"
+
+#include "common/base/hash.h"
+
+/* Budgets are counted in these parts. A source may always use one part of its class's budget. */
+enum { PARTS = 16 };
+
+static const size_t class_parts[HISTORY_CLASSES] = {
+    [HISTORY_CLASS_NODES] = 1,   [HISTORY_CLASS_PARTITIONS] = 7, [HISTORY_CLASS_LOSSES] = 1,
+    [HISTORY_CLASS_CHANGES] = 4, [HISTORY_CLASS_LOG] = 2,        [HISTORY_CLASS_CLIENTS] = 1};
+
+struct event_source {
+    UT_hash_handle hh;
+    int32_t id;
+    size_t bytes;
+    struct list entries; /* Never empty. */
+};
+
+struct event_store *event_store_new(size_t max_bytes)
+{
+    struct event_store *store = mem_zalloc(sizeof *store);
+    list_init(&store->entries);
+    for (int i = 0; i < HISTORY_CLASSES; i++) {
+        store->classes[i].max_bytes = max_bytes / PARTS * class_parts[i];
+    }
+    return store;
+}
+
+static struct event_entry *oldest_of(struct event_source *source)
+{
+    ASSERT(!list_empty(&source->entries));
+    return CONTAINER_OF(source->entries.next, struct event_entry, in_source);
+}
+
+static void drop_oldest(struct event_store *store, struct event_class *group,
+                        struct event_source *source)
+{
+    struct event_entry *entry = oldest_of(source);
+    store->dropped_until_ms = MAX(store->dropped_until_ms, entry->event.time_ms);
+    store->bytes -= entry->bytes;
+    group->bytes -= entry->bytes;
+    source->bytes -= entry->bytes;
+    list_remove(&entry->in_store);
+    list_remove(&entry->in_source);
+    mem_free(entry);
+    if (source->bytes == 0) {
+        HASH_DEL(group->sources, source);
+        mem_free(source);
+    }
+}
+
+void event_store_free(struct event_store *store)
+{
+    for (int i = 0; i < HISTORY_CLASSES; i++) {
+        struct event_class *group = &store->classes[i];
+        while (group->sources != NULL) {
+            drop_oldest(store, group, group->sources);
+        }
+    }
+    ASSERT(store->bytes == 0);
+    mem_free(store);
+}
+
+/* A noisy source loses its own events. Without one, the oldest event is dropped. */
+static struct event_source *choose_victim(struct event_class *group)
+{
+    struct event_source *largest = group->sources;
+    struct event_source *oldest = group->sources;
+    HASH_FOREACH(source, group->sources) {
+        if (source->bytes > largest->bytes) {
+            largest = source;
+        }
+        if (oldest_of(source)->event.sequence < oldest_of(oldest)->event.sequence) {
+            oldest = source;
+        }
+    }
+    return largest->bytes > group->max_bytes / PARTS ? largest : oldest;
+}
+
+static void *copy_to(uint8_t **at, const void *data, size_t size)
+{
+    void *copy = size > 0 ? memcpy(*at, data, size) : *at;
+    *at += size;
+    return copy;
+}
+
+static struct event_entry *entry_new(const struct history_stored_event *event)
+{
+    size_t names_bytes = (size_t)event->names.count * sizeof *event->names.items;
+    size_t hashes_bytes = (size_t)event->name_hashes.count * sizeof *event->name_hashes.items;
+    size_t bytes = sizeof(struct event_entry) + names_bytes + hashes_bytes +
+                   (size_t)event->principal.size + (size_t)event->text.size;
+    FOR_EACH_ITEM(name, event->names) {
+        bytes += (size_t)name->size;
+    }
+    struct event_entry *entry = mem_alloc(bytes);
+    *entry = (struct event_entry){.bytes = bytes, .event = *event};
+    struct history_stored_event *copy = &entry->event;
+    uint8_t *at = (uint8_t *)(entry + 1);
+    copy->names.items = copy_to(&at, event->names.items, names_bytes);
+    copy->name_hashes.items = copy_to(&at, event->name_hashes.items, hashes_bytes);
+    copy->principal.data = copy_to(&at, event->principal.data, (size_t)event->principal.size);
+    copy->text.data = copy_to(&at, event->text.data, (size_t)event->text.size);
+    for (int32_t i = 0; i < copy->names.count; i++) {
+        struct wire_str *name = &copy->names.items[i];
+        name->data = copy_to(&at, name->data, (size_t)name->size);
+    }
+    ASSERT(at == (uint8_t *)entry + bytes);
+    return entry;
+}
+
+void event_store_add(struct event_store *store, const struct history_stored_event *event)
+{
+    ASSERT(event->sequence > store->last_sequence);
+    struct event_class *group = &store->classes[history_kind_info(event->kind)->event_class];
+    struct event_entry *entry = entry_new(event);
+    struct event_source *source = HASH_GET(group->sources, &event->source, sizeof event->source);
+    if (source == NULL) {
+        source = MEM_NEW(struct event_source, .id = event->source);
+        list_init(&source->entries);
+        HASH_ADD(hh, group->sources, id, sizeof source->id, source);
+    }
+    list_push(&store->entries, &entry->in_store);
+    list_push(&source->entries, &entry->in_source);
+    store->last_sequence = event->sequence;
+    store->bytes += entry->bytes;
+    group->bytes += entry->bytes;
+    source->bytes += entry->bytes;
+    while (group->sources != NULL && group->bytes > group->max_bytes) {
+        drop_oldest(store, group, choose_victim(group));
+    }
+}
+
+const struct event_entry *event_store_previous(const struct event_store *store,
+                                               const struct event_entry *entry)
+{
+    struct list *node = entry != NULL ? entry->in_store.prev : store->entries.prev;
+    return LIST_ENTRY_OR_NULL(node, &store->entries, struct event_entry, in_store);
+}
+
+const struct history_stored_event *
+event_store_find(const struct event_store *store, enum history_class event_class,
+                 bool (*matches)(const struct history_stored_event *event, const void *ctx),
+                 const void *ctx)
+{
+    const struct history_stored_event *found = NULL;
+    HASH_FOREACH(source, store->classes[event_class].sources) {
+        LIST_FOREACH_ENTRY(entry, &source->entries, struct event_entry, in_source) {
+            if ((found == NULL || entry->event.sequence > found->sequence) &&
+                matches(&entry->event, ctx)) {
+                found = &entry->event;
+            }
+        }
+    }
+    return found;
+}

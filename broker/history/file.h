@@ -1,0 +1,31 @@
+/* The file of a node's history: a sequence of records, each of which has an int32 magic number that
+ * gives its type, an int32 size, a CRC-32C and a body (common/wire/schema/history_file.msg). */
+#pragma once
+
+#include "broker/env/env.h"
+#include "broker/history/event_store.h"
+
+#define HISTORY_FILE ".barnabas-history"
+
+/* Appends the events above `after_sequence`, and then the state, to `out`. */
+void history_file_encode(const struct event_store *store, int64_t after_sequence,
+                         const struct history_stored_state *state, struct bytes *out);
+/* Adds the intact events to an empty store, and sets *state if an intact one is found. Returns the
+ * number of damaged bytes, not counting a torn end. */
+size_t history_file_decode(const struct bytes *content, struct event_store *store,
+                           struct history_stored_state *state);
+
+/* The arguments and the result of a job. */
+struct history_file {
+    char *dir;
+    struct bytes content;
+    int64_t position; /* Where to write. 0 replaces the file atomically and durably. */
+    bool must_sync;
+    enum err error;
+    struct err_text text;
+};
+
+/* These block. A write leaves most of the metadata log's reserve free, and creates no file in a
+ * directory that is not formatted. */
+enum err history_file_read(struct history_file *file, struct env_fs *fs);
+enum err history_file_write(struct history_file *file, struct env_fs *fs);

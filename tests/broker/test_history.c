@@ -1,0 +1,356 @@
+/* Tests the nodes' histories. Apache Kafka has none, so the expectations are those of history.md.
+ */
+#include "broker/history/metadata_events.h"
+#include "broker/server/server_internal.h"
+#include "common/wire/messages/acknowledge_losses.h"
+#include "common/wire/messages/create_acls.h"
+#include "common/wire/messages/describe_history.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/find_coordinator.h"
+#include "common/wire/messages/offset_commit.h"
+#include "tests/broker/three_broker_fixture.h"
+
+#define PATH "/data/a/" HISTORY_FILE
+#define ALL  ((struct describe_history_request){.max_events = 50})
+#define ABOUT(type, name)                                                                          \
+    ((struct describe_history_request){.object_type = HISTORY_OBJECT_##type,                       \
+                                       .object_name = wire_str(name)})
+
+static struct arena arena;
+
+static void *call_as(struct one_broker *b, const char *user, int16_t key, int16_t version,
+                     const void *request)
+{
+    struct raw_conn *c = user != NULL ? raw_conn_new_as(b, 9092, user) : raw_conn_new(b);
+    void *response = raw_conn_call(c, key, version, request, &arena);
+    raw_conn_free(c);
+    return response;
+}
+
+/* Returns the lines "KIND PRINCIPAL TEXT [NAME]..." of all pages. */
+static const char *list_as(struct one_broker *b, const char *user,
+                           struct describe_history_request query)
+{
+    struct raw_conn *c = user != NULL ? raw_conn_new_as(b, 9092, user) : raw_conn_new(b);
+    LOCAL_BYTES(lines);
+    bytes_printf(&lines, "%s", "");
+    int64_t sequence = INT64_MAX;
+    do {
+        struct describe_history_response *page =
+            raw_conn_call(c, WIRE_DESCRIBE_HISTORY, 0, &query, &arena);
+        assert_int_equal(page->error_code, KAFKA_NONE);
+        FOR_EACH_ITEM(event, page->events) {
+            assert_true(event->sequence < sequence);
+            sequence = event->sequence;
+            bytes_printf(&lines, "\n%s %s %s", history_kind_info(event->kind)->name,
+                         wire_str_dup(&arena, event->principal), wire_str_dup(&arena, event->text));
+            FOR_EACH_ITEM(name, event->names) {
+                bytes_printf(&lines, " [%s]", wire_str_dup(&arena, *name));
+            }
+        }
+        query.cursor = page->next_cursor;
+    } while (query.cursor != 0);
+    raw_conn_free(c);
+    return arena_strdup(&arena, (const char *)lines.data);
+}
+
+static const char *list(struct one_broker *b)
+{
+    return list_as(b, NULL, ALL);
+}
+
+static void expect(const char *lines, const char *text, int expected)
+{
+    int count = 0;
+    for (const char *at = lines; (at = strstr(at, text)) != NULL; at++) {
+        count++;
+    }
+    if (count != expected) {
+        fprintf(stderr, "%.8000s\n", lines);
+        fail_msg("\"%s\" occurs %d times instead of %d", text, count, expected);
+    }
+}
+
+static int64_t polled_losses(struct one_broker *b)
+{
+    struct describe_statistics_response *response = call_as(
+        b, NULL, WIRE_DESCRIBE_STATISTICS, 0, &(struct describe_statistics_request){.sections = 1});
+    return response->broker->losses != NULL ? response->broker->losses->count : 0;
+}
+
+static struct acknowledge_losses_request see_losses(struct one_broker *b)
+{
+    struct describe_history_response *seen = call_as(b, NULL, WIRE_DESCRIBE_HISTORY, 0, &ALL);
+    return (struct acknowledge_losses_request){seen->incarnation, seen->last_loss};
+}
+
+static enum kafka_error acknowledge(struct one_broker *b, const char *user,
+                                    struct acknowledge_losses_request request)
+{
+    struct acknowledge_losses_response *response =
+        call_as(b, user, WIRE_ACKNOWLEDGE_LOSSES, 0, &request);
+    return response->error_code;
+}
+
+static void add_loss(struct one_broker *b)
+{
+    history_record(b->broker->env, &(struct history_event){.kind = HISTORY_RECORDS_LOST}, "%3000s",
+                   "lost");
+}
+
+static void test_failover_is_recorded_once_and_is_no_loss(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 3);
+    int32_t id = brokers_leader(t, "t");
+    int32_t other = id % 3 + 1;
+    struct one_broker *b = brokers_get(t, id);
+    brokers_run(t, 30000);
+    int64_t crash_ms = env_wall_ms(b->broker->env);
+    brokers_kill(t, id);
+    brokers_run(t, 30000);
+    brokers_start(t, id);
+    brokers_await_isr(t, other, "t", 3);
+    brokers_run(t, 1000);
+    for (int32_t i = 1; i <= THREE_BROKERS; i++) {
+        const char *lines = list(brokers_get(t, i));
+        expect(lines, arena_printf(&arena, "broker %d was fenced", id), 1);
+        expect(lines, arena_printf(&arena, "%d was replaced as the leader of 1 partition [t]", id),
+               1);
+        expect(lines, arena_printf(&arena, "broker %d left the ISR of 1 partition [t]", id), 1);
+        expect(lines, arena_printf(&arena, "broker %d is in sync again", id), 1);
+        expect(lines, arena_printf(&arena, "broker %d was unfenced", other), 1);
+        assert_int_equal(polled_losses(brokers_get(t, i)), 0);
+    }
+    struct describe_history_request before_crash = {.from_ms = crash_ms - 5100,
+                                                    .until_ms = crash_ms + 1};
+    expect(list_as(b, NULL, before_crash), "\n", 1);
+    expect(list_as(b, NULL, before_crash), "node_crashed", 1);
+    brokers_stop(t, id);
+    brokers_start(t, id);
+    brokers_kill(t, other);
+    brokers_kill(t, other % 3 + 1);
+    brokers_run(t, 60000);
+    expect(list(b), "node_crashed", 1);
+    expect(list(b), "node_stopped", 1);
+    expect(list(b), "node_started", 3);
+    expect(list(b), "quorum_lost", 1);
+    three_brokers_free(t);
+}
+
+static void test_unclean_election_stays_until_acknowledged(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_set_min_isr(t, "t", "1");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_await_isr(t, 3, "t", 2);
+    brokers_produce(t, "t", 2);
+    brokers_stop(t, 2);
+    brokers_run(t, 5000);
+    brokers_produce(t, "t", 5);
+    brokers_kill(t, 1);
+    brokers_start(t, 2);
+    brokers_await_leader(t, 3, "t", false);
+    assert_int_equal(brokers_elect_unclean(t, 3, "t"), KAFKA_NONE);
+    brokers_run(t, 5000);
+    brokers_start(t, 1);
+    brokers_await_isr(t, 3, "t", 2);
+    brokers_run(t, 1000);
+    struct acknowledge_losses_request outdated = see_losses(brokers_get(t, 1));
+    brokers_cycle_power(t);
+    assert_int_equal(acknowledge(brokers_get(t, 1), NULL, outdated), KAFKA_INVALID_REQUEST);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        struct one_broker *b = brokers_get(t, id);
+        expect(list_as(b, NULL, (struct describe_history_request){.only_unacknowledged = true}),
+               id == 1 ? "discarded 5 records of t-0 (offsets 2 to 6)"
+                       : "broker 2 won an unclean election",
+               1);
+        assert_int_equal(polled_losses(b), 1);
+        struct acknowledge_losses_request seen = see_losses(b);
+        if (id == 3) {
+            add_loss(b);
+        }
+        assert_int_equal(acknowledge(b, NULL, seen), KAFKA_NONE);
+        assert_int_equal(acknowledge(b, NULL, seen), KAFKA_NONE);
+        expect(list(b), "acknowledged 1 report(s)", 1);
+    }
+    brokers_run(t, 1000);
+    brokers_cycle_power(t);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        assert_int_equal(polled_losses(brokers_get(t, id)), id == 3);
+    }
+    three_brokers_free(t);
+}
+
+static void test_noise_displaces_only_itself(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+    struct one_broker *b = brokers_get(t, 1);
+    brokers_create_topic(t, "t");
+    env_warn(b->broker->env, "a rare warning");
+    for (int minute = 0; minute < 6; minute++) {
+        for (int i = 0; i < 1000; i++) {
+            struct history_event event = {.kind = HISTORY_CHANGE,
+                                          .object_type = HISTORY_OBJECT_TOPIC,
+                                          .name = arena_printf(&arena, "n%d-%d", minute, i),
+                                          .principal =
+                                              arena_printf(&arena, "User:noisy at 10.0.0.%d", i)};
+            history_record(b->broker->env, &event, "%4000d", i);
+            env_warn(b->broker->env, "%1000d", i);
+            if (i < 100) {
+                add_loss(b);
+            }
+        }
+        brokers_run(t, 60000);
+    }
+    LOCAL_BYTES(file);
+    assert_true(sim_disk_get(b->node, PATH, &file));
+    assert_in_range(file.size, 1 << 20, 4 << 20);
+    brokers_cycle_power(t);
+    expect(list(b), "created topic t", 1);
+    expect(list(b), "a rare warning", 1);
+    expect(list_as(b, NULL, ABOUT(TOPIC, "n5-999")), "(and 799 similar events) [n5-999]", 1);
+    expect(list_as(b, NULL, ABOUT(TOPIC, "n0-0")), "\n", 0);
+    assert_int_equal(polled_losses(b), 600);
+    three_brokers_free(t);
+}
+
+static void test_mass_event_is_found_by_topic(UNUSED void **state)
+{
+    struct one_broker *b = one_broker_new(4, NULL);
+    struct image_observer *observer = b->broker->metadata_events;
+    for (int i = 0; i < 100000; i++) {
+        observer->partition(observer, arena_printf(&arena, "m%d", i / 2),
+                            &(struct image_partition){.leader = 7},
+                            &(struct image_partition){.leader = 8});
+    }
+    observer->batch_end(observer, b->broker->image);
+    assert_in_range(b->broker->history->store->bytes, 200000, 210000);
+    expect(list_as(b, NULL, ABOUT(TOPIC, "m49999")), "of 100000 partitions [m49999]", 1);
+    expect(list_as(b, NULL, ABOUT(TOPIC, "m50000")), "\n", 0);
+    one_broker_free(b);
+}
+
+static void test_disk_faults_do_not_stop_the_node(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(5, ONE_BROKER);
+    struct one_broker *b = brokers_get(t, 1);
+    static const enum err errors[] = {ERR_NO_SPACE, ERR_IO};
+    FOR_EACH(error, errors, ARRAY_LENGTH(errors)) {
+        sim_disk_fail(b->node, 1U << SIM_WRITE, HISTORY_FILE, 1, *error, true);
+        add_loss(b);
+        brokers_run(t, 20000);
+        struct describe_history_response *page = call_as(b, NULL, WIRE_DESCRIBE_HISTORY, 0, &ALL);
+        assert_true(page->store_error.size > 0);
+        sim_disk_heal(b->node);
+        brokers_run(t, 11000);
+    }
+    brokers_kill(t, 1);
+    LOCAL_BYTES(file);
+    assert_true(sim_disk_get(b->node, PATH, &file));
+    file.data[5] ^= 1; /* The size of the first record. */
+    sim_disk_put(b->node, PATH, file.data, file.size - 7);
+    brokers_start(t, 1);
+    expect(list(b), "cannot store new events", 2);
+    expect(list(b), "are damaged", 1);
+    expect(list(b), "node_started", 1);
+    expect(list(b), "node_crashed", 1);
+    assert_int_equal(polled_losses(b), 2);
+    /* This is what a mount point looks like without its disk. */
+    brokers_run(t, 1000);
+    sim_disk_remove(b->node, PATH);
+    sim_disk_remove(b->node, "/data/a/meta.properties");
+    brokers_run(t, 11000);
+    assert_false(sim_disk_exists(b->node, PATH));
+    three_brokers_free(t);
+}
+
+static void allow(struct one_broker *b, int8_t operation, int8_t type, const char *name)
+{
+    struct create_acls_request_creation acl = {
+        type,          wire_str(name), ACL_LITERAL, wire_str("User:bob"),
+        wire_str("*"), operation,      ACL_ALLOW};
+    call_as(b, NULL, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
+}
+
+static void test_values_obey_acls(UNUSED void **state)
+{
+    static const char *const settings[] = {
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:ANONYMOUS", NULL};
+    struct three_brokers *t = three_brokers_new_with(6, ONE_BROKER, settings);
+    struct one_broker *b = brokers_get(t, 1);
+    brokers_create_topic(t, "pay");
+    brokers_set_topic_config(t, "pay", "retention.ms", "7777");
+    brokers_set_topic_config(t, "pay", "retention.ms", "8888");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "1", "listener.name.plaintext.ssl.key.password",
+                       "hunter2");
+    env_warn(b->broker->env, "free text");
+    expect(list(b), "ssl.key.password", 1);
+    expect(list(b), "hunter2", 0);
+    struct describe_history_response *page = call_as(b, "bob", WIRE_DESCRIBE_HISTORY, 0, &ALL);
+    assert_int_equal(page->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    allow(b, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME.data);
+    assert_int_equal(acknowledge(b, "bob", see_losses(b)), KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    expect(list_as(b, "bob", ALL), "node_started", 1);
+    expect(list_as(b, "bob", ALL), "change", 0);
+    expect(list_as(b, "bob", ABOUT(TOPIC, "pay")), "\n", 0);
+    allow(b, ACL_DESCRIBE, ACL_TOPIC, "pay");
+    expect(list_as(b, "bob", ALL), "[pay]", 3);
+    expect(list_as(b, "bob", ALL), "=8888", 0);
+    allow(b, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, "pay");
+    expect(list_as(b, "bob", ALL), "set retention.ms=8888 (was 7777)", 1);
+    expect(list_as(b, "bob", ALL), "free text", 0);
+    allow(b, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME.data);
+    expect(list_as(b, "bob", ALL), "free text", 1);
+    three_brokers_free(t);
+}
+
+static void commit(struct raw_conn *c, int64_t offset)
+{
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
+    request->group_id = wire_str("g");
+    struct offset_commit_request_partition partition = {.committed_offset = offset};
+    request->topics.items =
+        &(struct offset_commit_request_topic){.name = wire_str("t"), .partitions = {&partition, 1}};
+    request->topics.count = 1;
+    raw_conn_call(c, WIRE_OFFSET_COMMIT, 8, request, &arena);
+}
+
+static void test_offset_resets(UNUSED void **state)
+{
+    struct one_broker *b = one_broker_new(7, NULL);
+    call_as(b, NULL, WIRE_FIND_COORDINATOR, 1,
+            &(struct find_coordinator_request){.key = wire_str("g")});
+    one_broker_run(b, 5000);
+    struct raw_conn *c = raw_conn_new(b);
+    commit(c, 5);
+    commit(c, 9);
+    commit(c, 2);
+    c->client_id = "adminclient-1";
+    commit(c, 20);
+    const char *lines = list_as(b, NULL, ABOUT(GROUP, "g"));
+    expect(lines, "change User:ANONYMOUS at 10.0.0.2 requested a reset", 2);
+    expect(lines, "t-0 to 2 (was 9)", 1);
+    expect(lines, "t-0 to 20 (was 2)", 1);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_failover_is_recorded_once_and_is_no_loss),
+        cmocka_unit_test(test_unclean_election_stays_until_acknowledged),
+        cmocka_unit_test(test_noise_displaces_only_itself),
+        cmocka_unit_test(test_mass_event_is_found_by_topic),
+        cmocka_unit_test(test_disk_faults_do_not_stop_the_node),
+        cmocka_unit_test(test_values_obey_acls),
+        cmocka_unit_test(test_offset_resets),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    arena_free(&arena);
+    return failed;
+}
