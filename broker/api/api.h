@@ -106,6 +106,7 @@ struct api_context {
     void (*authenticate)(void *ctx, struct request *request);
     void (*ping)(void *ctx, struct request *request); /* Handles the private Ping API. */
     void (*relay)(struct request *request);           /* Handles the private Relay API. */
+    void (*describe_links)(void *ctx, struct request *request);
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */

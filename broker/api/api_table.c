@@ -241,6 +241,8 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_ADOPT_TOPIC, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_DESCRIBE_LINKS, API_RELAYED, API_SERIAL, api_describe_links,
+     {CLUSTER(DESCRIBE, .or_cluster = ACL_CLUSTER_ACTION)}},
     {WIRE_RELAY, API_BROKER, API_SERIAL, api_relay, {CLUSTER(DESCRIBE)}},
 };
 /* clang-format on */

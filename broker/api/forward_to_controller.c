@@ -121,6 +121,11 @@ void api_ping(struct request *request)
     request->api->ping(request->api->ctx, request);
 }
 
+void api_describe_links(struct request *request)
+{
+    request->api->describe_links(request->api->ctx, request);
+}
+
 /* AddRaftVoter and RemoveRaftVoter (KIP-853). A broker forwards them to the quorum leader. */
 void api_voter_call(struct request *request)
 {

@@ -123,6 +123,7 @@ void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
 void api_relay(struct request *request);
 void api_ping(struct request *request);
+void api_describe_links(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
 void api_change_delegation_token(struct request *request);
 void api_describe_delegation_token(struct request *request);

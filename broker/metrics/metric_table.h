@@ -185,6 +185,9 @@
     X(METRIC_LINK_DOWN, "barnabas_replication_link_down", "gauge", "peer, direction",              \
       "1 if the peer does not respond to this broker (outbound), or if its requests no longer "    \
       "arrive (inbound).")                                                                         \
+    X(METRIC_NODE_LINK_DOWN, "barnabas_link_down", "gauge", "peer, role", \
+      "1 if this node cannot open a connection to the peer's broker or controller listener, " \
+      "although the peer is not fenced.") \
     X(METRIC_OVERDUE_FETCHES, "barnabas_replication_overdue_fetches_total", "counter", "",         \
       "Fetch connections that were replaced because the leader responded only on other "           \
       "connections.")                                                                              \

@@ -45,6 +45,7 @@ struct node_client {
     int64_t received_ms;
     struct client_credentials *credentials; /* NULL until the first SASL login. */
     struct logger_limit login_warning;
+    bool *login_failure_flag; /* May be NULL. */
 };
 
 static void arm_timer(struct node_client *client);
@@ -88,6 +89,12 @@ static void fail_connection(struct node_client *client, enum err error, const ch
     arm_timer(client);
 }
 
+static const void *build_body(void *ctx, int16_t version)
+{
+    const struct queued_request *request = ctx;
+    return request->original.build_body(request->original.ctx, version);
+}
+
 static void send_waiting(struct node_client *client)
 {
     while (node_client_is_ready(client) && !list_empty(&client->waiting)) {
@@ -102,6 +109,7 @@ static void send_waiting(struct node_client *client)
         struct client_request outgoing = request->original;
         outgoing.done = complete_request;
         outgoing.ctx = request;
+        outgoing.build_body = outgoing.build_body != NULL ? build_body : NULL;
         struct err_text text = {""};
         enum err error =
             client_conn_send(client->protocol, &outgoing, env_now_ms(client->env), &text);
@@ -173,7 +181,9 @@ static enum err update_credentials(struct node_client *client, struct err_text *
 
 static void warn_of_login_failure(struct node_client *client, const char *why)
 {
-    if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
+    if (client->login_failure_flag != NULL) {
+*client->login_failure_flag = true;
+} else if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
                               LOGIN_WARNING_INTERVAL_MS)) {
         env_warn(client->env,
                  "cannot log in to another node: %s; check the SASL settings of listener %s on "
@@ -324,22 +334,35 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
     return client;
 }
 
-void node_client_free(struct node_client *client)
+void node_client_flag_login_failures(struct node_client *client, bool *flag)
 {
-    if (client == NULL) {
-        return;
-    }
+    client->login_failure_flag = flag;
+}
+
+void node_client_disconnect(struct node_client *client)
+{
     if (client->conn_open) {
         env_close(client->env, client->conn, false);
     }
-    client_conn_free(client->protocol);
-    client_credentials_free(client->credentials);
+    RELEASE_AND_NULL(client_conn_free, client->protocol);
+    client->conn_open = false;
+    client->conn = (env_conn){0, 0};
+    client->received_bytes = 0;
     list_splice(&client->waiting, &client->in_flight);
     LIST_DRAIN(request, &client->waiting, struct queued_request, node) {
         mem_free(request);
     }
     env_timer_cancel(client->env, &client->timer);
     env_post_cancel(client->env, &client->post);
+}
+
+void node_client_free(struct node_client *client)
+{
+    if (client == NULL) {
+        return;
+    }
+    node_client_disconnect(client);
+    client_credentials_free(client->credentials);
     mem_free(client->host);
     mem_free(client->name);
     mem_free(client);

@@ -292,6 +292,9 @@ static void finish_publication(struct publication *p, enum outcome outcome)
     }
     if (outcome == DONE && broker->phase < BROKER_STOPPING) {
         endpoint_reachability_update(broker, &p->changes);
+        if (p->changes.broker_count > 0 || broker->link_probes.links == NULL) {
+            link_probes_update(broker);
+        }
         failure_detector_update(broker);
         clock_check_update(broker);
         log_position_report_on_metadata(broker, &p->changes);
@@ -419,6 +422,7 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
     }
     controller_registration_update(broker);
     failure_detector_update(broker);
+    link_probes_update(broker);
 }
 
 static void on_activated(void *ctx, int32_t epoch)

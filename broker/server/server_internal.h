@@ -13,6 +13,7 @@
 #include "broker/server/purge_report.h"
 #include "broker/server/broker.h"
 #include "broker/server/failure_detector.h"
+#include "broker/server/link_probes.h"
 #include "broker/server/own_principals.h"
 #include "common/wire/messages/broker_heartbeat.h"
 
@@ -154,6 +155,7 @@ struct broker {
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
     struct failure_detector failure_detector;
+    struct link_probes link_probes;
     struct purge_report purge;
     struct clock_check *clock_check; /* NULL until the directories are formatted. */
     struct node_history *history;    /* NULL for `barnabasd format`, as is the next field. */

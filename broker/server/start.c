@@ -507,6 +507,7 @@ static void init_api(struct broker *broker)
         .feature_count = (int32_t)broker->feature_count,
         .relay = relay_handle,
         .ping = failure_detector_handle_ping,
+        .describe_links = link_probes_describe,
         .ctx = broker,
     };
     for (size_t i = 0; i < broker->feature_count; i++) {

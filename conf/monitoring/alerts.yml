@@ -174,6 +174,16 @@ groups:
             Broker {{ $labels.peer }} is running, but cannot fetch from {{ $labels.instance }}.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicationlinkdown
 
+      - alert: BarnabasLinkDown
+        expr: |
+          sum without (instance) (barnabas_link_down) > 0
+        for: 2m
+        labels: {severity: warning, condition: link_down}
+        annotations:
+          summary: >-
+            {{ $value }} nodes cannot connect to {{ $labels.role }} {{ $labels.peer }}.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaslinkdown
+
       - alert: BarnabasUnderReplicated
         expr: |
           kafka_server_replicamanager_underreplicatedpartitions > 0

@@ -21,6 +21,7 @@
 #include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/json_strings.h"
+#include "console/model/links.h"
 #include "console/model/recording/recording.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/command_target.h"
@@ -171,7 +172,10 @@ static void explain_undecided_groups(const struct options *o, const struct model
 
 int64_t once_quorum_wait_ms(const struct options *o, const struct model *m)
 {
-    return m->quorum.unanswered_ms != 0 && !m->quorum.lost ? o->timeout_ms : 0;
+    enum { LINK_WAIT_MS = 10000 }; /* A node confirms a failure within this time. */
+    return m->quorum.unanswered_ms != 0 && !m->quorum.lost ? o->timeout_ms
+           : links_any_undecided(m)                        ? MIN(o->timeout_ms, LINK_WAIT_MS)
+                                                           : 0;
 }
 
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
@@ -280,7 +284,8 @@ static void continue_or_stop(struct once *o)
                     (long long)(left_ms / 1000));
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
-    if (o->options->check_broker != MODEL_NO_BROKER) {
+    if (o->options->check_broker != MODEL_NO_BROKER ||
+        (o->duration_ms == once_quorum_wait_ms && links_any_undecided(o->session.model))) {
         poll_now(o->session.poll);
     }
 }

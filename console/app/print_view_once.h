@@ -27,7 +27,8 @@ typedef int64_t once_duration(const struct options *o, const struct model *m);
 /* Returns the time needed to reach the live screen's conclusions about the quorum and about
  * `group` (NULL for all groups), or 0 if `m` already has them. */
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group);
-/* Returns the time needed to tell whether the quorum is lost, or 0 if `m` already shows it. */
+/* Returns the time needed to tell whether the quorum is lost and which links work, or 0 if `m`
+ * already shows it. */
 int64_t once_quorum_wait_ms(const struct options *o, const struct model *m);
 /* Returns the time needed to tell whether a broker is slow, or 0 if `m` already shows it. */
 int64_t once_broker_sampling_ms(const struct options *o, const struct model *m);

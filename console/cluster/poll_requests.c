@@ -126,6 +126,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         poll_request_log_ends(p, false);
         poll_request_groups(p);
         poll_request_tiering(p);
+        poll_request_links(p);
         poll_request_set_aside(p); /* The policies decide whether the items are needed. */
         break;
     case STAGE_WATERMARKS:

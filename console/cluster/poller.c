@@ -269,6 +269,7 @@ static void publish(struct poll *p)
     }
     poll_read_identities(p);
     poll_review_healing(p);
+    done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
     if (p->connect != NULL) {
         connect_poller_apply(p->connect, done, false);
     }
@@ -566,7 +567,7 @@ static bool has_room(const struct call *c)
 enum {
     LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
                            1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING |
-                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE
+                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE | 1u << MODEL_LINKS
 };
 
 static void transmit_call(struct call *c);
@@ -641,7 +642,8 @@ static void transmit_call(struct call *c)
     r.min_version = c->min_version;
     r.max_version = c->max_version;
     poll_count_request(c->poll, c->broker);
-    if (ARRAY_CONTAINS(c->poll->controller_only_ids, c->poll->controller_only_count, c->broker) &&
+    if ((c->part == MODEL_LINKS ||
+         ARRAY_CONTAINS(c->poll->controller_only_ids, c->poll->controller_only_count, c->broker)) &&
         model_find_broker(c->poll->draft, c->broker) == NULL) {
         admin_client_send(c->poll->client, cluster_node(c->broker), &r);
         return;

@@ -117,6 +117,8 @@ struct poll_scope {
     bool topic_settings;   /* Poll the config overrides of every topic. */
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
+    bool broken_links;        /* Read the links that do not work, even without MODEL_QUORUM or with
+                                 standard_apis. */
     bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */
     bool ignore_certificates; /* Their expiry does not affect the health. */
     /* The settings that define the Connect clusters, or NULL to read none. They must outlive the

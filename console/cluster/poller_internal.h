@@ -138,6 +138,7 @@ struct poll {
     uint64_t usage_round;    /* The last poll that measured the disk space of the policies. */
     uint64_t log_dirs_round; /* The last poll that requested the sizes of all replicas. */
     uint64_t settings_read_ms;
+    uint64_t links_first_asked_ms;
     uint64_t probed_ms; /* When expiring certificates were last read again. */
     /* The first error of the current poll for each category of data (offsets, groups, ...), or
      * NULL. */
@@ -230,6 +231,10 @@ bool poll_should_repeat(struct call *c, const struct client_result *result);
 struct client_result poll_review_result(struct call *c, const struct client_result *result);
 /* Requests the set-aside items if the scope has them, and otherwise their totals now and then. */
 void poll_request_set_aside(struct poll *p);
+/* See poll_links.c. poll_apply_links() takes a node's DescribeLinks response. */
+bool poll_wants_links(const struct poll *p);
+void poll_request_links(struct poll *p);
+void poll_apply_links(struct model *draft, int32_t node, const void *response);
 /* See poll_security.c. */
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);

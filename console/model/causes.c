@@ -10,6 +10,7 @@
 #include "console/model/clients.h"
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
+#include "console/model/links.h"
 #include "console/model/security.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
@@ -275,6 +276,8 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         if (!explain_other_history(m, c)) {
             broker_advice_add_for_down(m, b, c->remedy);
         }
+    } else if (fault == LAGGING || fault == SLOW_IN_ISR) {
+        links_explain_lag(m, b->id, c);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
     } else if (c->reason == MODEL_REASON_SLOW_BROKER) {

@@ -6,6 +6,7 @@
 #include "console/model/freshness.h"
 #include "console/model/group_outage.h"
 #include "console/model/group_type.h"
+#include "console/model/links.h"
 #include "console/model/model.h"
 #include "console/model/outage.h"
 #include "console/model/shared_topics.h"
@@ -124,6 +125,7 @@ void model_derive(struct model *draft)
 {
     ASSERT(!draft->frozen && draft->refs == 1);
     bool any_silent = false;
+    links_derive(draft);
     for (int i = 0; i < draft->broker_count; i++) {
         any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
         draft->has_same_layout &= outage_of(draft, &draft->brokers[i].id, 1).loses_quorum ==

@@ -3,6 +3,7 @@
 #include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
+#include "console/model/links.h"
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/shared_topics.h"
@@ -203,6 +204,17 @@ static void check_set_aside(struct search *s)
     }
 }
 
+static void check_links(struct search *s)
+{
+    FOR_EACH(r, s->m->link_reports, s->m->link_report_count) {
+        bool is_refused = r->state == LINKS_UNSUPPORTED || r->state == LINKS_DENIED;
+        if (r->state != LINKS_READ) {
+            add_gap(s, is_refused ? GAP_NOT_CHECKED : GAP_INCOMPLETE, "node %d %s", (int)r->node,
+                    links_gap_text(r));
+        }
+    }
+}
+
 struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
 {
     struct search s = {.m = m, .scope = scope};
@@ -224,6 +236,9 @@ struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
     }
     if ((scope->parts & 1u << MODEL_SET_ASIDE) != 0) {
         check_set_aside(&s);
+    }
+    if ((scope->parts & 1u << MODEL_LINKS) != 0) {
+        check_links(&s);
     }
     if ((scope->needs & NEEDS_CLIENTS) != 0) {
         check_clients(&s);

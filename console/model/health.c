@@ -7,6 +7,7 @@
 
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
+#include "console/model/links.h"
 
 enum {
     /* A voter that has not fetched for this long is considered unresponsive. */
@@ -285,6 +286,10 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
                                                .what = c->what,
                                                .cause = c->cause,
                                                .advice = c->advice};
+            if (id == MODEL_REASON_NOT_PREFERRED && links_any_broker_unreachable(m)) {
+                out[count].cause = "leadership leaves a broker that its followers cannot reach";
+                out[count].advice = "repair the links before moving leaders back";
+            }
             name_brokers(m, &out[count++]);
         }
     }

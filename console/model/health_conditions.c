@@ -8,6 +8,7 @@
 #include "console/model/damage.h"
 #include "console/model/group_causes.h"
 #include "console/model/healing.h"
+#include "console/model/links.h"
 #include "console/model/policy_usage.h"
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
@@ -454,6 +455,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .what = "links down",
         .cause = "a node cannot reach the listener of another",
         .advice = "check the network and the firewall",
+        .view = "links", .unfiltered = true,
+        .count = links_count_broken, .describe = links_describe_broken,
         .alerts[0] = {.name = "BarnabasReplicationLinkDown", .duration = "1m",
             .expr = "barnabas_replication_link_down{direction=\"inbound\"} > 0",
             .summary = "Broker {{ $labels.peer }} is running, but cannot fetch from "
@@ -461,7 +464,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "The broker in the `peer` label is not fenced, but its requests do not "
                 "reach this one. Check the network and the firewall rules between it and this "
                 "broker's inter-broker listener. See [Broken links between "
-                "brokers](operations.md#broken-links-between-brokers)."}},
+                "brokers](operations.md#broken-links-between-brokers)."},
+        .alerts[1] = {.name = "BarnabasLinkDown", .duration = "2m",
+            .expr = "sum without (instance) (barnabas_link_down) > 0",
+            .summary = "{{ $value }} nodes cannot connect to {{ $labels.role }} "
+                "{{ $labels.peer }}.",
+            .runbook = "New connections to that node fail, so the next failover or restart may "
+                "cause an outage. `barnabas cluster list-links` shows both ends and the cause. "
+                "See [Link probes](operations.md#link-probes)."}},
     [MODEL_REASON_AT_MIN_ISR] = {
         .key = "at_min_isr", .severity = MODEL_HEALTH_WARNING,
         .what = "partitions at min ISR",

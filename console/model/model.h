@@ -92,6 +92,7 @@ enum model_part_id {
     MODEL_POLICIES,
     MODEL_CONNECT,   /* What the open view needs from Kafka Connect. */
     MODEL_SET_ASIDE, /* The list of set-aside items. */
+    MODEL_LINKS,     /* All links between the nodes, including those that work. */
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -630,6 +631,10 @@ struct model {
     struct model_quorum quorum;
     struct model_transactions transactions;
     struct model_security security;
+    struct link_report *link_reports; /* Sorted by node; see links.h. */
+    int link_report_count;
+    bool awaits_links;              /* The poller has yet to ask for them. */
+    int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
     struct model_restore *restores; /* Sorted by topic; see backup.h. */
     int restore_count;
     struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */

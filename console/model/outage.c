@@ -1,6 +1,7 @@
 #include "console/model/outage.h"
 
 #include "console/model/freshness.h"
+#include "console/model/links.h"
 #include "console/model/text_format.h"
 
 bool outage_includes(const struct outage *o, int32_t node)
@@ -20,6 +21,50 @@ static bool is_unresponsive(const struct outage *o, int32_t node)
     return b != NULL && b->unresponsive_since_ms != 0;
 }
 
+static bool is_voter_left(const struct outage *o, const struct model_voter *v)
+{
+    return v->voter && !outage_includes(o, v->node) && model_voter_is_dependable(o->model, v);
+}
+
+/* Returns a link that denies the candidate a majority, or NULL. A candidate connects to a voter for
+ * its vote, and the voter connects back to fetch. */
+static const struct model_link *find_election_obstacle(const struct outage *o, int32_t candidate)
+{
+    const struct model *m = o->model;
+    const struct model_link *obstacle = NULL;
+    int votes = o->voters_left;
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
+        const struct model_link *link = links_find_broken(m, candidate, v->node, true);
+        link = link != NULL ? link : links_find_broken(m, v->node, candidate, true);
+        if (link != NULL && is_voter_left(o, v)) {
+            obstacle = link;
+            votes--;
+        }
+    }
+    return votes * 2 <= model_count_voters(m).all ? obstacle : NULL;
+}
+
+static void predict_controller_failover(struct outage *o)
+{
+    const struct model *m = o->model;
+    const struct model_link *obstacle = NULL;
+    o->loses_quorum = true;
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
+        if (!is_voter_left(o, v) || (obstacle = find_election_obstacle(o, v->node)) != NULL) {
+            continue;
+        }
+        o->loses_quorum = false;
+        FOR_EACH(b, m->brokers, m->broker_count) {
+            if (o->controller_link == NULL && outage_spares(o, b->id)) {
+                o->controller_link = links_find_broken(m, b->id, v->node, true);
+            }
+        }
+    }
+    if (o->loses_quorum) {
+        o->controller_link = obstacle;
+    }
+}
+
 struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
 {
     struct outage o = {.model = m, .nodes = nodes, .node_count = count};
@@ -34,6 +79,9 @@ struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
         }
     }
     o.loses_quorum = loses_voter && o.voters_left * 2 <= model_count_voters(m).all;
+    if (m->broken_links_digest != 0 && !o.loses_quorum && outage_includes(&o, m->quorum.leader)) {
+        predict_controller_failover(&o);
+    }
     return o;
 }
 
@@ -54,6 +102,32 @@ static enum outage_effect predict_election(const struct outage *o, const struct 
     return effect;
 }
 
+static bool stays_in_sync(const struct outage *o, const struct model_replica *r)
+{
+    return r->in_sync && !outage_includes(o, r->broker) && !is_unresponsive(o, r->broker);
+}
+
+/* Subtracts the followers that cannot reach the leader, or its worst successor. */
+static void subtract_cut_followers(const struct outage *o, const struct model_partition *p,
+                                   struct outage_partition *result)
+{
+    bool keeps_leader = outage_spares(o, p->leader);
+    int most = 0;
+    FOR_EACH(leader, p->replicas, o->model->broken_links_digest != 0 ? p->replica_count : 0) {
+        bool may_lead = stays_in_sync(o, leader) && (!keeps_leader || leader->broker == p->leader);
+        int cut = 0;
+        FOR_EACH(r, p->replicas, may_lead ? p->replica_count : 0) {
+            const struct model_link *link =
+                links_find_broken(o->model, r->broker, leader->broker, false);
+            if (link != NULL && stays_in_sync(o, r) && ++cut > most) {
+                most = cut;
+                result->link = link;
+            }
+        }
+    }
+    result->in_sync_left -= most;
+}
+
 struct outage_partition outage_predict(const struct outage *o, const struct model_partition *p)
 {
     /* The replica count includes those that a reassignment is adding, as it does in the leader. */
@@ -68,6 +142,7 @@ struct outage_partition outage_predict(const struct outage *o, const struct mode
     if (!loses_member || p->leader == MODEL_NO_BROKER) {
         return result;
     }
+    subtract_cut_followers(o, p, &result);
     if (o->loses_quorum) {
         bool has_leader = !outage_includes(o, p->leader) && !is_unresponsive(o, p->leader);
         result.effect = has_leader ? OUTAGE_WRITES_TIME_OUT : OUTAGE_OFFLINE;
@@ -152,12 +227,72 @@ const char *outage_find_doubt(const struct outage *o, const struct model_impact 
                                                  : NULL;
 }
 
+void outage_add_link_cause(const struct outage *o, const struct model_impact *impact,
+                           char out[TEXT_MAX])
+{
+    const struct model_link *cause = o->controller_link;
+    /* The totals do not name the partitions, so any link between the remaining brokers is named. */
+    FOR_EACH_LINK_PROBLEM(link, o->model) {
+        if (cause != NULL || impact->unwritable == 0 || impact->loses_quorum) {
+            break;
+        }
+        if (link->is_broken && !link->is_controller && outage_spares(o, link->from) &&
+            outage_spares(o, link->to)) {
+            cause = link;
+        }
+    }
+    if (cause != NULL) {
+        text_add(out, " while %s", links_text(cause, TEXT_BUFFER));
+    }
+}
+
+/* Returns why it is unknown whether the remaining nodes can take over, or NULL. */
+static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
+{
+    const struct model *m = o->model;
+    bool loses_controller = outage_includes(o, m->quorum.leader);
+    FOR_EACH(r, m->link_reports, m->link_report_count) {
+        const struct model_voter *voter = model_find_voter(m, r->node);
+        bool is_needed = model_broker_is_alive(m, r->node) ||
+                         (loses_controller && voter != NULL && is_voter_left(o, voter));
+        if (!is_needed || outage_includes(o, r->node)) {
+            continue;
+        }
+        if (is_unresponsive(o, r->node)) {
+            return text_format(
+                out, "broker %d may become a leader, but does not respond to this console",
+                (int)r->node);
+        }
+        if (r->state != LINKS_READ && r->state != LINKS_UNSUPPORTED) {
+            return text_format(out, "node %d %s", (int)r->node, links_gap_text(r));
+        }
+        const struct model_link *found =
+            ARRAY_FIND(link, r->problems, r->problem_count,
+                       (loses_controller || !link->is_controller) &&
+                           !outage_includes(o, link->to) && links_is_undecided(m, link));
+        if (found != NULL) {
+            return text_format(out, "node %d is still testing its link to node %d",
+                               (int)found->from, (int)found->to);
+        }
+    }
+    return m->awaits_links ? "the links between the nodes have not been read yet" : NULL;
+}
+
+const char *outage_link_remark(const struct model *m)
+{
+    return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_UNSUPPORTED)
+               ? " (not every node probes its links)"
+               : "";
+}
+
 struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact)
 {
     const struct model *m = o->model;
     struct outage_verdict v = {.safety = OUTAGE_UNSAFE,
                                .read_ms = model_freshness_of(m, OUTAGE_PARTS).read_ms};
     const char *doubt = outage_find_doubt(o, impact);
+    char text[TEXT_MAX];
+    doubt = doubt != NULL ? doubt : find_link_doubt(o, text);
     if (model_quorum_is_lost(m)) {
         explain(&v, "no: no controller", "there is no controller to elect new leaders");
         return v;
@@ -170,6 +305,8 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
         explain_count(&v, impact->unclean, "may lose records", "have an unclean leader election");
     } else if (impact->unwritable > 0) {
         explain_count(&v, impact->unwritable, "at min ISR", "fall below min.insync.replicas");
+    } else if (o->controller_link != NULL) {
+        explain(&v, "no: link down", OUTAGE_FENCING_TEXT);
     } else if (doubt != NULL) {
         v.safety = OUTAGE_UNKNOWN;
         explain(&v, "unknown", doubt);
@@ -178,6 +315,8 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
         v.safety = OUTAGE_SAFE;
         explain(&v, "yes", "its partitions and the metadata quorum have enough other replicas");
     }
+    text_add(v.why, "%s", v.safety == OUTAGE_SAFE ? outage_link_remark(m) : "");
+    outage_add_link_cause(o, impact, v.why);
     if (model_is_stale(m, v.read_ms)) {
         size_t at = strlen(v.brief);
         snprintf(v.brief + at, sizeof v.brief - at, " (%.8s ago)",

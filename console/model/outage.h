@@ -2,13 +2,17 @@
  * The `restart?` column, `broker check`, `cluster what-if` and `cluster restart` all use it.
  *
  * A broker that does not respond to the console counts as lost already, although it may still be in
- * the ISR. Source: KIP-966; Kafka's PartitionChangeBuilder and Partition.effectiveMinIsr. */
+ * the ISR. If several nodes could take over a role, the one with the worst links is assumed.
+ * Source: KIP-966; Kafka's PartitionChangeBuilder and Partition.effectiveMinIsr. */
 #pragma once
 
 #include "console/model/model.h"
+#include "console/model/text_format.h"
 
 /* The data from which a prediction is made, with one bit per enum model_part_id. */
 enum { OUTAGE_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM };
+
+#define OUTAGE_FENCING_TEXT "the next controller may fence a running broker"
 
 /* The loss of some brokers or controllers. It borrows the snapshot and the node ids. */
 struct outage {
@@ -18,6 +22,9 @@ struct outage {
     int voters_left;   /* The dependable voters among the other nodes. */
     bool loses_quorum; /* Then no leader can be elected, and no ISR can shrink. */
     bool has_unresponsive_brokers;
+    /* The broken link that loses the quorum or, if that remains, keeps a broker from a possible
+     * next controller. Otherwise NULL. */
+    const struct model_link *controller_link;
 };
 
 /* From best to worst. Each effect makes acks=all writes fail or loses records. */
@@ -34,6 +41,7 @@ struct outage_partition {
     /* OUTAGE_NONE also if the partition has a fault to which the outage adds nothing. */
     enum outage_effect effect;
     int in_sync_left;
+    const struct model_link *link; /* A broken link that lowers in_sync_left, or NULL. */
     int64_t min_isr; /* min(min.insync.replicas, replicas); test it with model_known(). */
     bool is_known;   /* False if the effect depends on a min.insync.replicas that is unknown. */
 };
@@ -41,9 +49,9 @@ struct outage_partition {
 /* Whether the nodes can stop now without making partitions or the quorum unavailable. */
 struct outage_verdict {
     enum { OUTAGE_SAFE, OUTAGE_UNKNOWN, OUTAGE_UNSAFE } safety;
-    int64_t read_ms; /* When the oldest input to the conclusion was read, or 0. */
-    char brief[48];  /* For a table cell: "yes" or "no: 3 at min ISR", with the age if stale. */
-    char why[200];   /* The reason in full. It may contain unsanitized text from the cluster. */
+    int64_t read_ms;    /* When the oldest input to the conclusion was read, or 0. */
+    char brief[48];     /* For a table cell: "yes" or "no: 3 at min ISR", with the age if stale. */
+    char why[TEXT_MAX]; /* The reason in full. It may contain unsanitized text from the cluster. */
 };
 
 struct outage outage_of(const struct model *m, const int32_t *nodes, int count);
@@ -52,6 +60,9 @@ bool outage_includes(const struct outage *o, int32_t node);
 bool outage_spares(const struct outage *o, int32_t broker);
 
 struct outage_partition outage_predict(const struct outage *o, const struct model_partition *p);
+/* Appends " while node 1 cannot reach ..." if a broken link may contribute to `impact`. */
+void outage_add_link_cause(const struct outage *o, const struct model_impact *impact,
+                           char out[TEXT_MAX]);
 /* Adds one partition's prediction to the totals. */
 void outage_count(struct model_impact *impact, struct outage_partition predicted);
 /* Returns the totals of all partitions. */
@@ -64,6 +75,9 @@ const char *outage_find_doubt(const struct outage *o, const struct model_impact 
 struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact);
 /* Judges the loss of one broker from the totals in the snapshot. */
 struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b);
+
+/* Returns what to append to a safe verdict if a node runs Apache Kafka or 0.10.0, or "". */
+const char *outage_link_remark(const struct model *m);
 
 /* Returns a name for screens and JSON, such as "offline" or "under-min-isr". */
 const char *outage_effect_name(enum outage_effect effect);

@@ -2,6 +2,7 @@
  * make this true, and the other partitions at risk get advice. */
 #include "console/model/outage_moves.h"
 
+#include "console/model/links.h"
 #include "console/model/outage_report.h"
 #include "console/model/planning.h"
 #include "console/model/shared_topics.h"
@@ -90,7 +91,11 @@ void outage_plan_moves(struct outage_report *r, struct arena *arena)
                                ? "wait for its reassignment"
                                : "cancel its reassignment, which does not remove the risk";
         } else if (outage_target_survives(o, p)) {
-            risk->advice = advise_recovery(o, p, arena);
+            const struct model_link *link = risk->predicted.link;
+            risk->advice = link == NULL
+                               ? advise_recovery(o, p, arena)
+                               : arena_printf(arena, "repair the link from broker %d to %d",
+                                              (int)link->from, (int)link->to);
         } else {
             input = input.partitions == NULL ? planning_of(o->model, &scratch) : input;
             struct placement_partition *to_move = &input.partitions[index_of(&input, o->model, p)];

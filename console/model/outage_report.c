@@ -276,11 +276,12 @@ static void add_verdict(const struct outage_report *r, char out[TEXT_MAX])
                                                   : "Unknown",
              is_one ? "" : "s");
     outage_ids_text(r->outage.nodes, r->outage.node_count, out);
-    text_add(out, " fail%s: %s.", is_one ? "s" : "",
+    text_add(out, " fail%s: %s%s.", is_one ? "s" : "",
              r->verdict.safety != OUTAGE_SAFE ? r->verdict.why
              : r->faulty_count > 0
                  ? "nothing more is affected, but some partitions are unavailable already"
-                 : "every partition and the quorum keep working");
+                 : "every partition and the quorum keep working",
+             r->verdict.safety == OUTAGE_SAFE ? outage_link_remark(r->outage.model) : "");
 }
 
 static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
@@ -294,7 +295,9 @@ static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
     text_add(out, "Quorum: %d of %d voter%s left", r->outage.voters_left, voters,
              text_plural(voters));
     if (r->outage.loses_quorum) {
-        text_add(out, ", which is not a majority, so no leader can be elected");
+        text_add(out, ", %s, so no leader can be elected",
+                 r->outage.controller_link != NULL ? "but too few reach each other"
+                                                   : "which is not a majority");
     } else if (outage_includes(&r->outage, m->quorum.leader)) {
         text_add(out, "; another becomes the active controller");
     }

@@ -148,6 +148,7 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
     /* The log directories show whether ACLs hide partitions. */
     struct poll_scope scope = {.parts = OUTAGE_PARTS | 1u << MODEL_LOG_DIRS,
                                .restart_safety = true,
+                               .broken_links = !target->standard_apis,
                                .standard_apis = true,
                                .ignore_certificates = true};
     poll_set_paused(w->session.poll, true);

@@ -164,13 +164,19 @@ static void add_effect(char effects[TEXT_MAX], int64_t count, const char *effect
 bool restart_causes_outage(const struct restart_node *node, const struct model *m,
                            char why[TEXT_MAX])
 {
-    struct model_impact lasting = split_impact(outage_of(m, &node->id, 1)).lasting;
+    struct outage o = outage_of(m, &node->id, 1);
+    struct model_impact lasting = split_impact(o).lasting;
     char effects[TEXT_MAX] = "";
     if (lasting.loses_quorum) {
         text_add(effects, "the metadata quorum would lose its majority");
+    } else if (!o.loses_quorum && o.controller_link != NULL) {
+        text_add(effects, OUTAGE_FENCING_TEXT);
     }
     add_effect(effects, lasting.offline, "go offline");
     add_effect(effects, lasting.unwritable, "fall below min.insync.replicas");
+    if (effects[0] != '\0') {
+        outage_add_link_cause(&o, &lasting, effects);
+    }
     text_add(why, "%s", effects);
     return effects[0] != '\0';
 }
@@ -223,6 +229,7 @@ bool restart_must_wait(const struct restart_plan *plan, const struct restart_nod
     struct outage o = outage_of(m, &node->id, 1);
     struct model_impact impact =
         plan->allows_outage ? split_impact(o).temporary : outage_impact(&o);
+    o.controller_link = plan->allows_outage && !impact.loses_quorum ? NULL : o.controller_link;
     struct outage_verdict verdict = outage_judge(&o, &impact);
     if (verdict.safety != OUTAGE_SAFE) {
         text_add(why, "%s", verdict.why);

@@ -39,6 +39,7 @@ static int active_tab(const struct ui *ui)
             if (tabs[i].view == (view_is_of_group(id)     ? VIEW_GROUPS
                                  : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
                                  : id == VIEW_WHAT_IF     ? VIEW_BROKERS
+                                 : id == VIEW_LINKS       ? VIEW_BROKERS
                                  : id == VIEW_HEALING     ? VIEW_REASSIGNMENTS
                                  : id == VIEW_BACKUPS     ? VIEW_TOPICS
                                  : id == VIEW_SET_ASIDE   ? VIEW_LOG_DIRS

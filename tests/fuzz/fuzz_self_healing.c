@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_self_healing.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_self_healing.h"
 #include "tests/broker/node_fixture.h"
 
@@ -49,6 +50,11 @@ static bool run_step(struct nodes *nodes, struct raw_conn *conn, struct wire_in 
         raw_conn_call(conn, WIRE_DESCRIBE_SELF_HEALING, 0, &describe, arena);
     ASSERT(report->error_code == KAFKA_NONE);
     ASSERT(report->moves.count == 0 || report->moves.count <= describe.max_moves);
+    struct describe_links_request which = {
+        .is_probe = control & 4, .includes_working = control & 8, .max_age_ms = describe.max_moves};
+    const struct describe_links_response *links =
+        raw_conn_call(conn, WIRE_DESCRIBE_LINKS, 0, &which, arena);
+    ASSERT(links->error_code == KAFKA_NONE && links->links.count < (which.is_probe ? 1 : BROKERS));
     return true;
 }
 

@@ -51,6 +51,7 @@ FAULTS = {
     'ReplicaConflict': {'barnabas_conflicting_replicas': ('0+0', '1+0')},
     'LeaderRecoveryStalled': {'barnabas_recovering_leaders': ('0+0', '1+0')},
     'ReplicationLinkDown': {'barnabas_replication_link_down{direction="inbound",peer="2"}': ('0+0', '1+0')},
+    'LinkDown': {'barnabas_link_down{role="broker",peer="2"}': ('0+0', '1+0')},
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
     'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
     'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},

@@ -322,6 +322,7 @@ bool scrape_node(struct scrape *scrape)
     if (is_open) {
         add_log_dirs(broker, out);
         add_quorum(broker, out);
+        link_probes_add_metrics(broker, out);
     }
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
         add_broker(scrape);

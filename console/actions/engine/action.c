@@ -20,6 +20,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/model/freshness.h"
 #include "console/model/healing.h"
+#include "console/model/links.h"
 
 static unsigned preview_count;
 
@@ -97,6 +98,46 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
     }
 }
 
+/* Skips the elections of brokers that an in-sync follower cannot reach, because writes would stall.
+ * A plan that copies data, or that the controller runs, only gets a note. */
+static void review_new_leaders(struct action_plan *plan, const struct model *m, bool is_undo)
+{
+    const struct model_link *found = NULL;
+    bool may_skip = !plan->copies_data && !plan->is_intent;
+    if (!plan->possible || (plan->phases & 1u << ACTION_PHASE_LEADERS) == 0) {
+        return;
+    }
+    if (m->awaits_links) {
+        plan->pending = true;
+        plan->possible = false;
+        text_format(plan->notice, "Waiting for the links between the brokers.");
+        return;
+    }
+    FOR_EACH_MUTABLE(row, plan->rows, m->broken_links_digest != 0 ? plan->row_count : 0) {
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        bool replaces_leader = p != NULL && p->leader != MODEL_NO_BROKER &&
+                               action_row_needs(plan, row, ACTION_PHASE_LEADERS);
+        const struct model_link *link =
+            replaces_leader ? links_find_cut_follower(m, p, (int32_t)row->after) : NULL;
+        found = link != NULL ? link : found;
+        if (link != NULL && may_skip) {
+            row->skip_reason = arena_printf(&plan->arena, "broker %d cannot reach broker %d",
+                                            (int)link->from, (int)link->to);
+            plan->possible = --plan->change_count > 0;
+            if (is_undo) {
+                action_leave_out(plan, row->topic, row->partition, "%s", row->skip_reason);
+            }
+        }
+    }
+    if (!plan->possible) {
+        text_format(plan->notice, "Cannot move leadership: %s, so writes would stall; %s.",
+                    links_text(found, TEXT_BUFFER), link_state_remedy(found->state));
+    } else if (found != NULL) {
+        PLAN_NOTE(plan, "%s: %s.", may_skip ? "Some leaders stay" : "Writes may stall",
+                  links_text(found, TEXT_BUFFER));
+    }
+}
+
 static void await_query(const struct action *a, struct action_plan *plan, const struct model *m)
 {
     text_add(plan->title, "Preparing the change");
@@ -162,6 +203,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
                     "metadata may be stale.");
     }
     await_first_poll(plan, m);
+    review_new_leaders(plan, m, a->spec.undo);
     return exists;
 }
 
@@ -267,6 +309,7 @@ void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *s
     scope->parts |= spec->ops->needs.parts;
     scope->everything |= spec->ops->needs.everything;
     scope->broker_settings |= spec->ops->needs.broker_settings;
+    scope->broken_links |= spec->ops->needs.broken_links;
     scope->features |= spec->ops->needs.features;
     scope->current_damage |= spec->ops->needs.current_damage;
     if (spec->ops->poll_scope != NULL) {

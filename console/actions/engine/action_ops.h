@@ -27,8 +27,8 @@ struct action_ops {
     /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
      * the first plan, when only the metadata is sure to have been read. Default: nothing. */
     enum err (*resolve)(struct action_spec *spec, const struct model *m, struct err_text *text);
-    /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features` and
-     * `current_damage`. */
+    /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features`,
+     * `broken_links` and `current_damage`. */
     struct poll_scope needs;
     /* Adds the other data that the plan needs to `scope`. Default: only the metadata, the
      * reassignments and the topics' main configs, which are always polled. */

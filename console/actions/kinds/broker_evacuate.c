@@ -7,6 +7,7 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
+#include "console/model/links.h"
 
 struct leader_counts {
     const struct model *m;
@@ -27,19 +28,21 @@ static bool can_lead(const struct model *m, const struct model_replica *r)
            model_broker_is_alive(m, r->broker);
 }
 
-/* Returns true if the replica's broker does not respond. A hung broker stays in the ISR until it is
- * fenced, but must not be chosen as leader. */
-static bool is_unresponsive(const struct model *m, const struct model_replica *r)
+/* Returns true if the replica's broker does not respond to the console or to a follower. A hung
+ * broker stays in the ISR until it is fenced, but must not be chosen as leader. */
+static bool is_unresponsive(const struct model *m, const struct model_partition *p,
+                            const struct model_replica *r)
 {
-    return model_find_broker(m, r->broker)->unresponsive_since_ms != 0;
+    return model_find_broker(m, r->broker)->unresponsive_since_ms != 0 ||
+           links_find_cut_follower(m, p, r->broker) != NULL;
 }
 
 /* Returns true if `a` is a better leader than `b`. */
-static bool is_better(struct leader_counts *s, const struct model_replica *a,
-                      const struct model_replica *b)
+static bool is_better(struct leader_counts *s, const struct model_partition *p,
+                      const struct model_replica *a, const struct model_replica *b)
 {
-    bool silent = is_unresponsive(s->m, a);
-    return silent != is_unresponsive(s->m, b)
+    bool silent = is_unresponsive(s->m, p, a);
+    return silent != is_unresponsive(s->m, p, b)
                ? !silent
                : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
 }
@@ -57,7 +60,7 @@ static const struct model_replica *choose_leader(struct leader_counts *s,
         if (r->broker == p->leader) {
             return r;
         }
-        best = best == NULL || is_better(s, r, best) ? r : best;
+        best = best == NULL || is_better(s, p, r, best) ? r : best;
     }
     return best;
 }

@@ -205,7 +205,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
     .confirm_hint = "y: elect", .failed = "Election failed", .api = "ElectLeaders",                \
     .unknown =                                                                                     \
         "The election may have succeeded and will not be retried. Check the current leader.",      \
-    .advice = action_elect_advice, .resume = partition_replay_begin,                               \
+    .needs.broken_links = true, .advice = action_elect_advice, .resume = partition_replay_begin,   \
     .undo = partition_replay_begin
 
 static const struct action_ops elect_one = {

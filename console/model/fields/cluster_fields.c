@@ -5,6 +5,7 @@
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/group_causes.h"
+#include "console/model/links.h"
 #include "console/model/throughput.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
@@ -269,6 +270,9 @@ struct field_table model_fields = TABLE(
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
     {19, LIST(restores, restore_count), .of = &restore_fields},
     {20, AT(connect), FIELD_OPTIONAL, .of = &connect_fields},
+    {26, LIST(link_reports, link_report_count), .of = &link_report_fields},
+    {0, AT(awaits_links), FIELD_FLAG},
+    {0, AT(broken_links_digest), FIELD_NUMBER},
     {0, AT(awaits_healing), FIELD_FLAG},
     {0, AT(max_bytes), FIELD_NUMBER, MODEL_DEFAULT_MAX_BYTES},
     {0, AT(unreachable_ms), FIELD_TIME},

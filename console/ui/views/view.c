@@ -125,6 +125,7 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
         [MODEL_RESTORES] = "DescribeRestores (DESCRIBE on the cluster)",
+        [MODEL_LINKS] = "DescribeLinks (DESCRIBE on the cluster)",
         [MODEL_SET_ASIDE] = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
         [MODEL_CONNECT] = "GET requests to the REST API of Kafka Connect",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",

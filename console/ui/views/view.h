@@ -64,6 +64,7 @@
     X(VIEW_CONNECTOR_OFFSETS, view_connector_offsets) \
     X(VIEW_CONNECTOR_PLUGINS, view_connector_plugins) \
     X(VIEW_FEATURES, view_features) \
+    X(VIEW_LINKS, view_links) \
     X(VIEW_HEALING, view_healing) \
     X(VIEW_SET_ASIDE, view_set_aside) \
     X(VIEW_BACKUPS, view_backups) \

@@ -5,6 +5,7 @@
  * - No ISR falls below min.insync.replicas, and neither leaders nor ISRs flap, although the leader
  *   rebalance runs every second.
  * - No broker reports a link as down that works, even after a stall of its own.
+ * - The link probes report each lasting fault and its end, and keep to their rate.
  *
  * The seed selects a row of `scenarios`. The cluster needs at least three brokers. */
 #include "tests/sim/checkers/link_faults.h"
@@ -31,6 +32,8 @@ struct link_checker {
     struct server *other;
     bool may_be_down[SERVERS_MAX + 1][SERVERS_MAX + 1]; /* By the ids of follower and leader. */
     const struct server *reporter;
+    bool blocks_all_ports;
+    bool is_healed;
     struct partition_watch parts[PARTS_MAX];
 };
 
@@ -49,6 +52,7 @@ static void block_connections(struct link_checker *c, struct server *from, struc
                               int32_t port)
 {
     c->may_be_down[from->id][to->id] = true;
+    c->blocks_all_ports = port == SIM_ALL_PORTS;
     sim_block_port(from->node, to->node, port);
 }
 
@@ -238,6 +242,61 @@ static void check_link(void *ctx, const struct replication_link *link)
     }
 }
 
+static bool is_probed(const struct broker *from, const struct broker *to, bool is_controller)
+{
+    const struct quorum_voter_set *voters = quorum_voters(from->quorum);
+    const struct image_broker *peer = image_broker(from->image, to->node_id);
+    return from != to &&
+           (is_controller
+                ? ARRAY_ANY(v, voters->voters, voters->count, v->id == to->node_id)
+                : (from->settings->roles & BROKER_ROLE_BROKER) && peer != NULL && !peer->fenced);
+}
+
+/* Until the probes have settled, a link may also be unknown, and a blocked one may seem to work. */
+static void check_probes(struct link_checker *c, bool have_settled)
+{
+    FOR_EACH(from, c->run->servers, c->run->server_count) {
+        for (int i = 0; i < 2 * c->run->server_count; i++) {
+            const struct server *to = &c->run->servers[i / 2];
+            bool is_controller = i % 2 == 1;
+            bool is_blocked = !c->is_healed && c->may_be_down[from->id][to->id] &&
+                              (!is_controller || c->blocks_all_ports);
+            enum link_state state = link_probes_state(from->broker, to->id, is_controller);
+            if (state != (is_blocked ? LINK_SILENT : LINK_OK) &&
+                (state > LINK_OK ||
+                 (have_settled && is_probed(from->broker, to->broker, is_controller)))) {
+                report_violation(
+                    &c->run->status, "%s: server %d reports its %s link to %s %d as %s",
+                    c->scenario->name, from->id, is_blocked ? "blocked" : "working",
+                    is_controller ? "controller" : "broker", to->id, link_state_name(state));
+            }
+        }
+    }
+}
+
+static int64_t count_probes(const struct simulation *run)
+{
+    return ARRAY_SUM(int64_t, server, run->servers, run->server_count,
+                     server->broker->link_probes.probe_count);
+}
+
+static void check_probes_after_fault(struct link_checker *c, int64_t earlier_probes)
+{
+    /* A probe every five seconds, and one more each when the peer is fenced and unfenced. */
+    enum { RECOVERY_MS = 8000, PROBES_PER_LINK = (FAULT_MS + RECOVERY_MS) / 5000 + 4 };
+    struct simulation *run = c->run;
+    check_probes(c, !c->scenario->repeats);
+    if (sim_run_until(run->sim, c->check_invariants, run, RECOVERY_MS, 0)) {
+        return;
+    }
+    c->is_healed = true;
+    check_probes(c, true);
+    if (count_probes(run) - earlier_probes >
+        2 * run->server_count * (run->server_count - 1) * PROBES_PER_LINK) {
+        report_violation(&run->status, "%s: the links are probed too often", c->scenario->name);
+    }
+}
+
 static bool check_all(void *ctx)
 {
     struct link_checker *c = ctx;
@@ -248,6 +307,7 @@ static bool check_all(void *ctx)
         c->reporter = &c->run->servers[i];
         replicas_each_link(c->reporter->broker->replicas, check_link, c);
     }
+    check_probes(c, false);
     return c->check_invariants(c->run);
 }
 
@@ -282,6 +342,7 @@ void link_faults_run(struct simulation *run, bool (*check_invariants)(void *run)
                                    .victim = &run->servers[victim],
                                    .other = &run->servers[other]};
     bool failed = false;
+    int64_t earlier_probes = count_probes(run);
     for (int64_t ms = 0; ms < FAULT_MS && !failed;) {
         int64_t down_ms = checker.scenario->repeats ? LINK_DOWN_MS : FAULT_MS;
         sim_note(run->sim, "%s: server %d", checker.scenario->name, checker.victim->id);
@@ -293,5 +354,8 @@ void link_faults_run(struct simulation *run, bool (*check_invariants)(void *run)
             failed = sim_run_until(run->sim, check_all, &checker, LINK_UP_MS, 0);
         }
         ms += down_ms + LINK_UP_MS;
+    }
+    if (!failed) {
+        check_probes_after_fault(&checker, earlier_probes);
     }
 }

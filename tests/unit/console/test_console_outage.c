@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "console/model/links.h"
 #include "console/model/outage_report.h"
 #include "console/restart/restart_command.h"
 
@@ -80,6 +81,71 @@ static void check_report(struct model *m, const char *ids, const char *expected)
     }
     arena_free(&arena);
     model_unref(m);
+}
+
+/* Gives every node a report, in which only `link` does not work. */
+static void set_links(struct model *m, struct model_link link)
+{
+    m->link_report_count = m->broker_count;
+    m->link_reports = fields_new(&m->arena, &link_report_fields, m->broker_count);
+    link.address = "h:1";
+    link.probed_ms = NOW_MS;
+    for (int i = 0; i < m->broker_count; i++) {
+        m->link_reports[i] =
+            (struct link_report){.node = i + 1,
+                                 .state = LINKS_READ,
+                                 .problems = arena_dup(&m->arena, &link, sizeof link),
+                                 .problem_count = link.from == i + 1};
+    }
+}
+
+static void test_links_decide_restarts(void **state)
+{
+    enum peer { UP, DOWN, RESTARTED, OLDER, UNREPORTED, HIDDEN };
+    static const struct {
+        int from, to;
+        bool is_controller;
+        enum link_state state;
+        enum peer peer;
+        int lost;
+        const char *verdict;
+        int broken_count;
+    } cases[] = {
+        {1, 3, true, LINK_SILENT, UP, 2, "no: quorum loss", 1},
+        {1, 3, true, LINK_SILENT, UP, 1, "yes", 1},
+        {4, 3, true, LINK_LOGIN, UP, 2, "no: link down", 1},
+        {4, 3, true, LINK_LOGIN, UP, 1, "yes", 1},
+        {5, 6, false, LINK_NAME, UP, 4, "no: 1 at min ISR", 1},
+        {5, 6, false, LINK_NAME, UP, 6, "yes", 1},
+        {4, 6, false, LINK_NAME, UP, 5, "yes", 1},
+        {6, 4, false, LINK_NAME, UP, 5, "no: 1 at min ISR", 1},
+        {5, 6, false, LINK_UNKNOWN, UP, 4, "unknown", 0},
+        {1, 3, true, LINK_REFUSED, DOWN, 4, "yes", 0},
+        {1, 3, true, LINK_REFUSED, RESTARTED, 2, "unknown", 0},
+        {0, 3, false, LINK_OK, OLDER, 2, "yes", 0},
+        {0, 3, false, LINK_OK, UNREPORTED, 2, "unknown", 0},
+        {0, 3, false, LINK_OK, HIDDEN, 4, "unknown", 0},
+    };
+    (void)state;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = new_cluster("456", 2);
+        set_links(m, (struct model_link){.from = c->from,
+                                         .to = c->to,
+                                         .is_controller = c->is_controller,
+                                         .state = c->state});
+        m->brokers[2].alive = c->peer != DOWN;
+        m->brokers[2].unresponsive_since_ms = c->peer == HIDDEN ? NOW_MS : 0;
+        m->quorum.nodes[2].last_fetch_ms -= c->peer == DOWN ? 3000 : 0;
+        m->link_reports[2].started_ms = c->peer == RESTARTED ? NOW_MS : 0;
+        m->link_reports[2].state = c->peer == OLDER        ? LINKS_UNSUPPORTED
+                                   : c->peer == UNREPORTED ? LINKS_FAILED
+                                                           : LINKS_READ;
+        model_freeze(m);
+        assert_string_equal(outage_judge_broker(m, model_find_broker(m, c->lost)).brief,
+                            c->verdict);
+        assert_int_equal(m->counted[MODEL_REASON_LINK_DOWN], c->broken_count);
+        model_unref(m);
+    }
 }
 
 static void test_effects_and_remedies(void **state)
@@ -302,6 +368,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_effects_and_remedies),
+        cmocka_unit_test(test_links_decide_restarts),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
         cmocka_unit_test(test_safe_is_qualified),
         cmocka_unit_test(test_invalid_selections),
