@@ -570,6 +570,15 @@ enum {
                            1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE | 1u << MODEL_LINKS
 };
 
+static void apply_response(struct call *c, const void *response)
+{
+    if ((LAYOUT_NEUTRAL_PARTS >> c->part & 1) == 0) {
+        c->poll->draft->has_same_layout = false;
+        model_unshare_topics(c->poll->draft);
+    }
+    c->handler(c, response);
+}
+
 static void transmit_call(struct call *c);
 
 static void on_response(void *ctx, const struct client_result *received)
@@ -603,11 +612,7 @@ static void on_response(void *ctx, const struct client_result *received)
     if (result->error == ERR_NONE && !has_room(c)) {
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
-        if ((LAYOUT_NEUTRAL_PARTS >> c->part & 1) == 0) {
-            p->draft->has_same_layout = false;
-            model_unshare_topics(p->draft);
-        }
-        c->handler(c, result->response);
+        apply_response(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
                admin_client_uses_controllers(p->client, &active)) {
         /* Metadata is unsupported because the bootstrap address is a controller, so send

@@ -289,7 +289,7 @@ struct field_table model_fields = TABLE(
     {0, AT(frozen), FIELD_LOCAL},
     {0, AT(derived), FIELD_LOCAL},
     {0, AT(has_same_layout), FIELD_LOCAL},
-    {0, AT(base), FIELD_LOCAL},
+    {0, AT(base), FIELD_BYTES},
     {40, AT(confirmed_ms), FIELD_TIME},
     {0, AT(is_recorded), FIELD_LOCAL},
     {0, AT(arena), FIELD_LOCAL},
