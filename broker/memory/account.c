@@ -11,6 +11,8 @@ enum { BACKLOG_MIN_BYTES = 16 << 20, CONNECTIONS_MIN_BYTES = 4 << 20 };
 enum { ALLOWANCE_MIN_BYTES = 256 << 10 };
 enum { POOL_COUNT = LIMIT_STATE + 1 };
 enum { AUDIT_OVERHEAD_BYTES = 512 };
+/* With these parts added, a default share still ends below the reserve of a follower's pool. */
+enum { EVICTION_BURST_DIVISOR = 16, EVICTION_RATE_DIVISOR = 10 };
 
 static const struct use_spec {
     const char *name;
@@ -62,6 +64,7 @@ struct memory_budget {
     struct memory_account *accounts; /* A hash table keyed by id. It includes `unowned`. */
     struct memory_account *unowned;
     struct logger_limit warnings;
+    void (*on_refusal)(struct env *env, const struct memory_refusal *refusal); /* May be NULL. */
 };
 
 struct memory_account {
@@ -74,6 +77,12 @@ struct memory_account {
     int64_t id;
     bool is_named; /* False while only stored records have referred to the account. */
     char *name;
+    struct {
+        bool is_needed;
+        double recent_bytes; /* A leaky bucket of the freed memory, as of updated_ms. */
+        int64_t updated_ms;
+        struct logger_limit warnings;
+    } eviction;
 };
 
 static bool is_unowned(const struct memory_account *account)
@@ -220,6 +229,13 @@ int64_t memory_limit_refusals(const struct env *env, enum shared_limit_id id)
     return env->memory->pools[id].refusals;
 }
 
+static struct shared_limit_use use_of_pool(const struct memory_account *account,
+                                           const struct pool *pool)
+{
+    return (struct shared_limit_use){pool->used, account->used[pool->limit.id],
+                                     pool->limit.reserve - pool->reserve_used_bytes};
+}
+
 bool memory_has_room(const struct memory_account *account, enum memory_use use, int64_t bytes)
 {
     if (account == NULL) {
@@ -234,9 +250,62 @@ bool memory_has_room(const struct memory_account *account, enum memory_use use, 
                account->used[LIMIT_STATE] > account->budget->limits.budget_bytes) {
         limit.share = 0; /* Growth loads as state, so each restart would otherwise admit more. */
     }
-    struct shared_limit_use used = {pool->used, account->used[limit.id],
-                                    limit.reserve - pool->reserve_used_bytes};
-    return memory_limit_admits(account->budget->env, limit, used, bytes);
+    return memory_limit_admits(account->budget->env, limit, use_of_pool(account, pool), bytes);
+}
+
+bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_t expiration_ms)
+{
+    ASSERT(!is_unowned(account) && bytes > 0 && expiration_ms > 0);
+    struct env *env = account->budget->env;
+    const struct pool *pool = &account->budget->pools[LIMIT_STATE];
+    struct shared_limit_use use = use_of_pool(account, pool);
+    int64_t burst_bytes = MAX(pool->limit.share / EVICTION_BURST_DIVISOR, bytes);
+    account->eviction.is_needed &= !shared_limit_admits(pool->limit, use, burst_bytes);
+    if (!account->eviction.is_needed || env == NULL) {
+        return false;
+    }
+    int64_t now_ms = env_now_ms(env);
+    /* Evicting what lies beyond the limit admits no new producer, so it is not counted. */
+    struct shared_limit_use after = {use.all - bytes, use.own - bytes, use.reserve_left + bytes};
+    if (shared_limit_admits(pool->limit, after, bytes)) {
+        double periods = (double)(now_ms - account->eviction.updated_ms) / (double)expiration_ms;
+        double drained_bytes = periods * (double)pool->limit.share / EVICTION_RATE_DIVISOR;
+        double recent_bytes =
+            MAX(MIN(account->eviction.recent_bytes, (double)(burst_bytes + bytes)) - drained_bytes,
+                0.0);
+        if (recent_bytes >= (double)burst_bytes) {
+            return false;
+        }
+        account->eviction.recent_bytes = recent_bytes + (double)bytes;
+        account->eviction.updated_ms = now_ms;
+    }
+    if (logger_limit_is_first(&account->eviction.warnings, now_ms, WARNING_INTERVAL_MS)) {
+        env_info(env, "evicting idle producers of %.200s, which has reached its memory limit",
+                 account->name);
+    }
+    return true;
+}
+
+void memory_budget_observe(struct env *env,
+                           void (*on_refusal)(struct env *env, const struct memory_refusal *))
+{
+    env->memory->on_refusal = on_refusal;
+}
+
+void memory_report_refusal(const struct memory_account *account, const char *use,
+                           const char *setting)
+{
+    if (account == NULL || account->budget->env == NULL || account->budget->on_refusal == NULL) {
+        return;
+    }
+    struct memory_refusal refusal = {.use = use, .setting = setting};
+    if (account->id < 0) {
+        refusal.user = "ANONYMOUS";
+        refusal.host = account->name + strlen("User:ANONYMOUS at ");
+    } else if (starts_with(account->name, "User:")) {
+        refusal.user = account->name + strlen("User:");
+    }
+    account->budget->on_refusal(account->budget->env, &refusal);
 }
 
 void memory_count_slots(struct memory_account *account, enum shared_limit_id id, int64_t change)
@@ -300,17 +369,23 @@ bool memory_admit_audit(struct memory_account *account, size_t request_bytes)
     return true;
 }
 
-static void log_refusal(struct memory_account *account, enum memory_use use, int64_t bytes)
+static void report_refusal(struct memory_account *account, enum memory_use use, int64_t bytes)
 {
     struct memory_budget *budget = account->budget;
     enum shared_limit_id id = USES[use].pool;
     const struct pool *pool = &budget->pools[id];
     int64_t now_ms = env_now_ms(budget->env);
+    bool is_share = !is_unowned(account) && bytes > pool->limit.share - account->used[id];
+    const char *setting =
+        is_share ? "client.memory.max.bytes.per.principal" : "client.memory.max.bytes";
+    /* A request only waits for its memory, and a consumer can fetch without a session. */
+    if (id >= LIMIT_BACKLOG && use != MEMORY_FETCH_SESSIONS) {
+        memory_report_refusal(account, USES[use].text, setting);
+    }
     if (!logger_limit_is_first(&account->warnings[id], now_ms, WARNING_INTERVAL_MS)) {
         return;
     }
     (void)logger_limit_is_first(&budget->warnings, now_ms, WARNING_INTERVAL_MS);
-    bool is_share = !is_unowned(account) && bytes > pool->limit.share - account->used[id];
     env_log(budget->env,
             budget->warnings.count <= WARNINGS_PER_INTERVAL ? LOGGER_WARN : LOGGER_DEBUG,
             "%.200s cannot have %lld more bytes of memory for %s: %s %lld of the %lld bytes "
@@ -320,8 +395,7 @@ static void log_refusal(struct memory_account *account, enum memory_use use, int
             (long long)(is_share ? account->used[id] : pool->used),
             (long long)(is_share ? pool->limit.share : pool->limit.total - pool->limit.reserve),
             id == LIMIT_STATE ? "groups, transactions, producers and fetch sessions" : "that",
-            is_share ? "client.memory.max.bytes.per.principal" : "client.memory.max.bytes",
-            id <= LIMIT_BACKLOG ? " and queued.max.request.bytes" : "");
+            setting, id <= LIMIT_BACKLOG ? " and queued.max.request.bytes" : "");
 }
 
 bool memory_admit(struct memory_account *account, enum memory_use use, int64_t bytes)
@@ -330,8 +404,12 @@ bool memory_admit(struct memory_account *account, enum memory_use use, int64_t b
         return true;
     }
     account->budget->refusals[use]++;
+    bool has_mostly_producers =
+        account->use_bytes[MEMORY_PRODUCER_STATE] > account->used[LIMIT_STATE] / 2;
+    account->eviction.is_needed |=
+        use == MEMORY_PRODUCER_STATE || (USES[use].pool == LIMIT_STATE && has_mostly_producers);
     if (account->budget->env != NULL) {
-        log_refusal(account, use, bytes);
+        report_refusal(account, use, bytes);
     }
     return false;
 }

@@ -42,7 +42,32 @@ bool memory_spend_reserve(struct memory_account *account, struct shared_limit li
  * exist yet, so `request_bytes` stands for their size. */
 bool memory_admit_audit(struct memory_account *account, size_t request_bytes);
 
+/* Tells the budget's observer that `setting` has refused the account more of `use`. */
+void memory_report_refusal(const struct memory_account *account, const char *use,
+                           const char *setting);
+
+/* Returns true if the caller must evict an idle producer of `bytes` that the account owns, and
+ * reduce its charge at once. `expiration_ms` is producer.id.expiration.ms.
+ *
+ * Eviction begins when the account is refused memory, and ends when a sixteenth of its share is
+ * free. Followers do not know a producer's owner, and keep it until it expires. To keep a lasting
+ * leak from exhausting their memory, eviction frees only that sixteenth at once, and then a tenth
+ * of the share per `expiration_ms`. */
+bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_t expiration_ms);
+
 /* The following functions require a budget. */
+
+/* A refusal that fails a client's request or connection, instead of only delaying it. */
+struct memory_refusal {
+    const char *user;
+    const char *host; /* NULL unless the user is ANONYMOUS. */
+    const char *use;
+    const char *setting;
+};
+
+/* Sets the function that is told of each such refusal. The strings last only for the call. */
+void memory_budget_observe(struct env *env,
+                           void (*on_refusal)(struct env *env, const struct memory_refusal *));
 
 /* Returns how often the limit has refused or delayed a principal. */
 int64_t memory_limit_refusals(const struct env *env, enum shared_limit_id id);

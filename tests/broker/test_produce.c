@@ -183,6 +183,28 @@ static void test_new_producer_needs_memory(void **state)
     one_broker_free(b);
 }
 
+static void test_principal_recovers_from_producer_leak(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"client.memory.max.bytes.per.principal=262144",
+                                           "log.retention.ms=-1", "connections.max.idle.ms=3600000",
+                                           NULL};
+    struct one_broker *b = one_broker_new(6, settings);
+    struct raw_conn *c = raw_conn_new(b);
+    struct batch_spec leaked = {.producer_id = 1};
+    while (produce(c, leaked) == KAFKA_NONE) {
+        leaked.producer_id++;
+    }
+    one_broker_run(b, 14 * INT64_C(60000));
+    assert_int_equal(produce(c, leaked), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    one_broker_run(b, 11 * INT64_C(60000));
+    assert_int_equal(produce(c, leaked), KAFKA_NONE);
+    /* Like an expired producer, an evicted one continues with any sequence number. */
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 1, .sequence = 7}), KAFKA_NONE);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 /* An idempotent producer's first batch fails because the topic does not exist yet, and its second
  * arrives after the topic is created. The second must be rejected too, or the retry of the first
  * would be out of sequence forever. */
@@ -508,6 +530,7 @@ int main(void)
         cmocka_unit_test(test_batch_validation),
         cmocka_unit_test(test_recompression_is_limited_by_the_broker),
         cmocka_unit_test(test_new_producer_needs_memory),
+        cmocka_unit_test(test_principal_recovers_from_producer_leak),
         cmocka_unit_test(test_rejected_batch_is_not_overtaken),
         cmocka_unit_test(test_rejected_batch_arrives_by_replication),
         cmocka_unit_test(test_record_errors_for_null_keys),

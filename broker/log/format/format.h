@@ -232,6 +232,9 @@ struct producers {
     struct memory_charge unowned;
 };
 
+/* The charge for a producer, which allows for an open transaction. */
+enum { PRODUCER_BYTES = sizeof(struct producer) + sizeof(int64_t) };
+
 /* The fields of a batch that affect producer state. */
 struct producer_append {
     int64_t id;
@@ -268,7 +271,7 @@ struct producer *producers_update(struct producers *p, const struct producer_app
 bool producers_truncate(struct producers *p, int64_t end_offset);
 /* Removes the producers that have not appended for `keep_ms` by the broker's clock. The timer
  * restarts when the log is opened. Kafka uses record timestamps instead, which can expire an active
- * producer that sends old records.
+ * producer that sends old records. An owner at its memory limit loses idle producers sooner.
  *
  * Visits at most *pages pages, starting at the producer *next_id, and advances both. Returns true
  * once it has passed the last producer. */

@@ -7,12 +7,16 @@
 
 #include "broker/log/format/format.h"
 #include "common/wire/kafka_error.h"
+#include "broker/memory/budget.h"
 #include "common/wire/record_iterator.h"
 
 /* A truncation that affects more pages leaves the work to the job that rebuilds the state. */
 enum { TRUNCATE_PAGES_MAX = 256 };
 /* The most aborted transactions that the check of one duplicate visits. */
 enum { ABORT_SEARCH_MAX = 4096 };
+/* A retry of an evicted producer would be stored twice. By default, the Java client retries for two
+ * minutes, and librdkafka for five. */
+enum { EVICTION_IDLE_MS = 15 * 60000 };
 
 /* Returns the number of open transactions that begin before `offset`. */
 static size_t count_open_before(const struct producers *p, int64_t offset)
@@ -322,13 +326,30 @@ struct expiry {
     int64_t keep_ms;
 };
 
+/* Returns true, and reduces the owner's charge, if the producer must be removed before it expires.
+ */
+static bool claim_eviction(const struct expiry *expiry, const struct producer *producer)
+{
+    if (producer->owner == 0 || expiry->now_ms - producer->last_active_ms < EVICTION_IDLE_MS) {
+        return false;
+    }
+    struct memory_charge *charge = &expiry->producers->owners[producer->owner - 1].charge;
+    if (!memory_claim_eviction(charge->account, PRODUCER_BYTES, expiry->keep_ms)) {
+        return false;
+    }
+    memory_charge_add(charge, -PRODUCER_BYTES);
+    expiry->producers->owned_bytes -= PRODUCER_BYTES;
+    return true;
+}
+
 static bool is_unexpired(void *ctx, struct producer *producer)
 {
     const struct expiry *expiry = ctx;
     producer->last_active_ms = producer->active ? expiry->now_ms : producer->last_active_ms;
     producer->active = false;
     if (producer->txn_first_offset >= 0 ||
-        expiry->now_ms - producer->last_active_ms < expiry->keep_ms) {
+        (expiry->now_ms - producer->last_active_ms < expiry->keep_ms &&
+         !claim_eviction(expiry, producer))) {
         return true;
     }
     forget(expiry->producers, producer);

@@ -6,8 +6,7 @@
 #include "broker/log/log_internal.h"
 
 enum {
-    PRODUCER_BYTES = sizeof(struct producer) + sizeof(int64_t), /* with an open transaction */
-    ABORTED_TXN_BYTES = 2 * sizeof(struct txn),                 /* The array grows by doubling. */
+    ABORTED_TXN_BYTES = 2 * sizeof(struct txn), /* The array grows by doubling. */
     /* A client at its limit may still begin transactions, until it has aborted this many. */
     ABORTED_TXNS_FREE = 64
 };

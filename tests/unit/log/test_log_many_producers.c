@@ -292,6 +292,78 @@ static void test_producer_state_is_charged(void **state)
     fixture_free(fx);
 }
 
+static void check_producers_for(struct log_fixture *fx, int minutes)
+{
+    for (int i = 0; i < minutes; i++) {
+        log_expire_producers(fx->log);
+        fixture_run(fx, 60000);
+    }
+}
+
+/* Returns the number of new producers that were admitted. */
+static int leak_producers(struct log_fixture *fx, struct memory_account *account, int64_t *next_id)
+{
+    int count = 0;
+    while (append_for(fx, account, (*next_id)++, 0) == KAFKA_NONE) {
+        count++;
+    }
+    return count;
+}
+
+/* The expected values are those of broker/docs/security.md. */
+static void test_idle_producers_are_evicted(void **state)
+{
+    (void)state;
+    enum { REPLICATED, OF_BOB, IN_TRANSACTION, ACTIVE, FIRST_LEAKED };
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.producer_id_expiration_ms = 86400000;
+    fx->config.segment_bytes = 1 << 20;
+    log_configure(fx->log, &fx->config);
+    memory_budget_configure(
+        fx->env, (struct memory_limits){.budget_bytes = 1 << 30, .share_bytes = 1 << 20});
+    struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
+    struct memory_account *bob = memory_account_of(fx->env, "User:bob", "10.0.0.7");
+    append_from(fx, REPLICATED, 1, 1);
+    assert_int_equal(append_for(fx, bob, OF_BOB, 0), KAFKA_NONE);
+    assert_int_equal(append_for(fx, alice, IN_TRANSACTION, BATCH_TRANSACTIONAL), KAFKA_NONE);
+    assert_int_equal(append_for(fx, alice, ACTIVE, 0), KAFKA_NONE);
+    int64_t next_id = FIRST_LEAKED;
+    int share = leak_producers(fx, alice, &next_id);
+
+    check_producers_for(fx, 7);
+    sim_node_wall_offset(fx->node, 3600000);
+    check_producers_for(fx, 7);
+    assert_int_equal(leak_producers(fx, alice, &next_id), 0);
+    assert_false(memory_admit(alice, MEMORY_GROUPS, 8192));
+    assert_int_equal(append_for(fx, alice, ACTIVE, 0), KAFKA_NONE);
+
+    check_producers_for(fx, 4);
+    for (int64_t id = 0; id <= FIRST_LEAKED; id++) {
+        assert_int_equal(log_has_producer(fx->log, id), id < FIRST_LEAKED);
+    }
+    assert_int_equal(charged(memory_unowned(fx->env)), PRODUCER_BYTES);
+    assert_true(memory_admit(alice, MEMORY_GROUPS, 8192));
+    assert_in_range(leak_producers(fx, alice, &next_id), share / 17, share / 15);
+
+    /* Followers keep evicted producers, so a leak that continues for 12 hours gains only 5 %. */
+    int admitted = 0;
+    for (int hour = 0; hour < 12; hour++) {
+        check_producers_for(fx, 60);
+        admitted += leak_producers(fx, alice, &next_id);
+    }
+    assert_in_range(admitted, share / 22, share / 18);
+
+    /* That rate does not delay the recovery of a principal that is far beyond its limit. */
+    memory_budget_configure(
+        fx->env, (struct memory_limits){.budget_bytes = 1 << 30, .share_bytes = 1 << 19});
+    check_producers_for(fx, 60);
+    assert_true(leak_producers(fx, alice, &next_id) > 0);
+    memory_account_unref(alice);
+    memory_account_unref(bob);
+    memory_budget_close(fx->env);
+    fixture_free(fx);
+}
+
 static void test_small_rolls_are_limited(void **state)
 {
     (void)state;
@@ -323,6 +395,7 @@ int main(void)
         cmocka_unit_test(test_compaction_removes_superseded_snapshots),
         cmocka_unit_test(test_expiry_runs_in_steps),
         cmocka_unit_test(test_producer_state_is_charged),
+        cmocka_unit_test(test_idle_producers_are_evicted),
         cmocka_unit_test(test_small_rolls_are_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
