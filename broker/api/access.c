@@ -11,6 +11,8 @@
 #include "broker/security/authorizer.h"
 #include "common/wire/acl_operations.h"
 #include "common/wire/kafka_error.h"
+#include "broker/api/request_metrics.h"
+#include "common/wire/message_keys.h"
 #include "common/wire/reflection.h"
 
 /* The outcome of request_authorize(), which is applied to the response. */
@@ -55,6 +57,20 @@ bool api_is_allowed(const struct request *request, enum acl_operation operation,
     return authorizer_allows(request->api->authorizer, &action);
 }
 
+static enum kafka_error denial_error(enum acl_resource_type type)
+{
+    switch (type) {
+    case ACL_TOPIC:
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    case ACL_GROUP:
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    case ACL_TRANSACTIONAL_ID:
+        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    default:
+        return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    }
+}
+
 enum kafka_error api_authorize(const struct request *request, enum acl_operation operation,
                                enum acl_resource_type type, struct wire_str name)
 {
@@ -66,16 +82,22 @@ enum kafka_error api_authorize(const struct request *request, enum acl_operation
     authorizer_log_denial(request->api->authorizer, &action,
                           wire_api_of(request->header.api_key)->name, env_logger(env),
                           env_now_ms(env));
-    switch (type) {
-    case ACL_TOPIC:
-        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
-    case ACL_GROUP:
-        return KAFKA_GROUP_AUTHORIZATION_FAILED;
-    case ACL_TRANSACTIONAL_ID:
-        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    default:
-        return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    /* Tools, such as the console, try to describe more than they may, and work without it. */
+    int16_t key = request->header.api_key;
+    bool is_lookup = (key == WIRE_METADATA || key == WIRE_FIND_COORDINATOR) &&
+                     !wire_str_is(request->header.client_id, "barnabas");
+    if (is_lookup || operation == ACL_READ || operation == ACL_WRITE ||
+        operation == ACL_IDEMPOTENT_WRITE) {
+        struct err_text detail;
+        err_set(&detail, "%s is required", acl_operation_name((int)operation));
+        request_metrics_failure(
+            request, (struct client_failure){.kind = CLIENT_FAILURE_DENIED,
+                                             .resource_type = (int8_t)type,
+                                             .object = name,
+                                             .error = kafka_error_name(denial_error(type)),
+                                             .detail = detail.text});
     }
+    return denial_error(type);
 }
 
 bool api_may_write_any_topic(const struct request *request)

@@ -181,7 +181,8 @@ struct request {
     int64_t completed_us;
     int64_t arrived_ms;     /* When the earlier requests of the connection let this one start. */
     int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
-    int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
+    int64_t throttled_until_ms; /* 0 unless the client has exceeded a quota. */
+    int64_t throttled_total_ms;
     unsigned throttled_kinds;     /* A bit for each enum quota_kind that has delayed the client. */
     uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */

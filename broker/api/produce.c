@@ -128,6 +128,8 @@ static void count_for_client(const struct produce_part *part)
     struct batch batch;
     if (part->append.error != KAFKA_NONE) {
         request->last_error = part->append.error;
+        request_metrics_write_failure(request, &part->topic_id, part->append.error,
+                                      part->append.message);
     } else if (batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
         struct client_transfer transfer = {.bytes_in = records->size,
                                            .records_in = batch.records_count};

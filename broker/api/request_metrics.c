@@ -3,6 +3,7 @@
 #include "broker/api/fetch.h"
 #include "broker/metrics/counters.h"
 #include "common/wire/kafka_error.h"
+#include "broker/api/access.h"
 #include "common/wire/reflection.h"
 
 static int type_of(int16_t key)
@@ -147,5 +148,44 @@ void request_metrics_fetched(const struct request *request, const struct uuid *t
     if (counters_are_detailed(counters)) {
         counters_add_topic(counters, topic_id, COUNTER_FAILED_FETCH_REQUESTS, is_failure(error));
         counters_add_topic(counters, topic_id, COUNTER_FETCH_REQUESTS, 1);
+    }
+}
+
+void request_metrics_failure(const struct request *request, struct client_failure failure)
+{
+    if (!request->is_own) {
+        failure.user = request->context.principal->name;
+        failure.host = request->context.peer.host;
+        failure.client_id = request->header.client_id;
+        failure_table_add(request->api->env, &failure);
+    }
+}
+
+void request_metrics_write_failure(const struct request *request, const struct uuid *topic_id,
+                                   enum kafka_error error, const char *message)
+{
+    const struct image_topic *topic = image_topic_by_id(request->api->image, topic_id);
+    struct client_failure failure = {.kind = CLIENT_FAILURE_REJECTED_WRITE,
+                                     .resource_type = ACL_TOPIC,
+                                     .error = kafka_error_name(error),
+                                     .detail = message};
+    switch (error) {
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED: /* api_authorize() has counted these two. */
+    case KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+    case KAFKA_NETWORK_EXCEPTION: /* The client has disconnected. */
+    case KAFKA_CONCURRENT_TRANSACTIONS:
+        return;
+    case KAFKA_KAFKA_STORAGE_ERROR:
+    case KAFKA_NOT_ENOUGH_REPLICAS:
+    case KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case KAFKA_UNKNOWN_SERVER_ERROR:
+        failure.kind = CLIENT_FAILURE_FAILED_WRITE;
+        break;
+    default: /* This includes REQUEST_TIMED_OUT, because the client chooses the timeout. */
+        break;
+    }
+    if (topic != NULL && is_failure(error)) {
+        failure.object = wire_str(topic->name);
+        request_metrics_failure(request, failure);
     }
 }

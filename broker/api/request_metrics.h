@@ -2,6 +2,7 @@
  * Source: Kafka's RequestMetrics and BrokerTopicMetrics. */
 #pragma once
 
+#include "broker/metrics/failure_table.h"
 #include "broker/api/api.h"
 
 /* Notes that the handler has returned without a response. */
@@ -19,3 +20,9 @@ void request_metrics_produced(const struct request *request, const struct uuid *
                               enum kafka_error error);
 void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
                              enum kafka_error error, int64_t bytes);
+/* Adds a failure of the request's client to the failure table, whether or not the endpoint is
+ * enabled. This function fills in the client. */
+void request_metrics_failure(const struct request *request, struct client_failure failure);
+/* Does the same for a partition of a Produce request, unless `error` is routine. */
+void request_metrics_write_failure(const struct request *request, const struct uuid *topic_id,
+                                   enum kafka_error error, const char *message);

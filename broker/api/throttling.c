@@ -5,6 +5,7 @@
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"
 #include "common/wire/reflection.h"
+#include "broker/api/request_metrics.h"
 #include "common/wire/request_response.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, a response states a
@@ -12,6 +13,9 @@
  * so that a single slow request cannot end a consumer's session. */
 enum { CPU_US_PER_TOKEN = 10000, CPU_THROTTLE_MAX_MS = 1000, CPU_DEBT_MAX_SECONDS = 10 };
 enum { DEBT_RECHECK_MS = 1000, RESERVATION_MS = 50 };
+/* A quota that delays one request for a third of the default request.timeout.ms starves its client.
+ * Shorter delays only pace it. */
+enum { STARVATION_MS = 10000 };
 
 static bool is_cluster_traffic(const struct request *request)
 {
@@ -68,6 +72,24 @@ static void take_tokens(const struct api_context *api, enum quota_kind kind,
     }
 }
 
+static void report_starvation(const struct request *request, enum quota_kind kind,
+                              const struct token_bucket *bucket)
+{
+    int64_t wait_ms = MAX(request->throttled_total_ms, token_bucket_wait_ms(bucket, 0));
+    if (kind != QUOTA_MUTATIONS && wait_ms > STARVATION_MS) {
+        struct err_text detail;
+        err_set(&detail, "a quota of %.0f delays a request for %lld s", bucket->rate,
+                (long long)(wait_ms / 1000));
+        request_metrics_failure(
+            request,
+            (struct client_failure){.kind = CLIENT_FAILURE_QUOTA,
+                                    .object = wire_str(wire_api_of(request->header.api_key)->name),
+                                    .error = quota_keys[kind],
+                                    .detail = detail.text,
+                                    .lasts_ms = STARVATION_MS});
+    }
+}
+
 /* `bucket` is NULL if the quota is that of another node. */
 static void throttle(struct request *request, enum quota_kind kind,
                      const struct token_bucket *bucket, int32_t delay_ms)
@@ -82,7 +104,9 @@ static void throttle(struct request *request, enum quota_kind kind,
         request->api->counters->throttled_ms[kind] += added_ms;
     }
     client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
+    request->throttled_total_ms += added_ms;
     if (bucket != NULL) {
+        report_starvation(request, kind, bucket);
         count_usage(
             request->api, kind, bucket,
             (struct quota_amounts){.throttled_requests = !(request->throttled_kinds & 1u << kind),

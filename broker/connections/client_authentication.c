@@ -16,6 +16,7 @@
 #include "broker/security/sasl_server.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/sasl_authenticate.h"
+#include "broker/metrics/failure_table.h"
 #include "common/wire/messages/sasl_handshake.h"
 
 enum {
@@ -67,8 +68,21 @@ static void log_failure(const struct authentication *auth, const char *why)
     const struct logger *logger = env_logger(conn->server->env);
     bool renewing = auth->session_mechanism != SASL_UNSUPPORTED;
     const char *user = renewing ? conn->principal->name : auth->exchange.user;
+    bool is_unknown = !renewing && auth->exchange.is_user_unknown;
+    failure_table_add(
+        conn->server->env,
+        &(struct client_failure){
+            .kind = CLIENT_FAILURE_LOGIN,
+            .user = is_unknown ? NULL : user,
+            .host = conn->peer.host,
+            .client_id = auth->request != NULL ? auth->request->header.client_id : WIRE_STR_NULL,
+            .object = wire_str(conn->listener->name),
+            .error = kafka_error_name(KAFKA_SASL_AUTHENTICATION_FAILED),
+            .detail = is_unknown ? "no credential of this mechanism matches the user" : why});
     struct err_text subject = {""};
-    if (user != NULL) {
+    if (is_unknown) {
+        err_set(&subject, " for an unknown user");
+    } else if (user != NULL) {
         err_set(&subject, " for user '%.100s'", user);
     }
     logger_line(

@@ -27,6 +27,8 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/broker_heartbeat.h"
+#include "broker/metrics/failure_table.h"
+#include "common/wire/string_codec.h"
 #include "common/wire/request_response.h"
 
 enum {
@@ -356,6 +358,15 @@ static bool admit_request(const struct conn *conn, const struct request *request
     return true;
 }
 
+/* Counts a request that closes its connection without a response. */
+static void count_unreadable(const struct conn *conn, struct client_failure failure)
+{
+    failure.kind = CLIENT_FAILURE_VERSION;
+    failure.user = authentication_is_incomplete(conn) ? NULL : conn->principal->name;
+    failure.host = conn->peer.host;
+    failure_table_add(conn->server->env, &failure);
+}
+
 /* Returns false, with the reason in `why`, if the connection must be closed. */
 static bool decode_request(struct conn *conn, struct request *request, struct err_text *why)
 {
@@ -363,9 +374,20 @@ static bool decode_request(struct conn *conn, struct request *request, struct er
         return true;
     }
     struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
-    return request_decode_header(request, &in, why) == KAFKA_NONE &&
-           admit_request(conn, request, why) &&
-           request_decode_body(request, &in, why) == KAFKA_NONE;
+    enum kafka_error error = request_decode_header(request, &in, why);
+    if (error == KAFKA_NONE && !admit_request(conn, request, why)) {
+        return false;
+    }
+    error = error == KAFKA_NONE ? request_decode_body(request, &in, why) : error;
+    if (error != KAFKA_NONE) {
+        count_unreadable(
+            conn, (struct client_failure){
+                      .client_id = wire_str_import(&request->arena, request->header.client_id),
+                      .object = wire_str(api_name_of(request)),
+                      .error = kafka_error_name(error),
+                      .detail = why->text});
+    }
+    return error == KAFKA_NONE;
 }
 
 /* Records which broker sends heartbeats on this connection, so that the controller can check
@@ -546,6 +568,12 @@ static void on_closed(void *ctx, env_conn id UNUSED, enum err reason, const char
     if (sent_tls_to_plaintext || (reason != ERR_CLOSED && conn->in_tls_handshake)) {
         listener_tls_log_failure(conn, why);
     } else if (reason != ERR_CLOSED) {
+        if (reason == ERR_TOO_LARGE) {
+            count_unreadable(
+                conn, (struct client_failure){.object = wire_str(conn->listener->name),
+                                              .error = kafka_error_name(KAFKA_INVALID_REQUEST),
+                                              .detail = why});
+        }
         bool is_limited = listener_rejection_level(conn->listener) == LOGGER_DEBUG;
         log_closed(conn, is_limited ? LOGGER_DEBUG : LOGGER_INFO, why);
     }
@@ -582,6 +610,12 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
                 warning_limit_level(listener->server->env, &listener->server->conn_limit_warning,
                                     KAFKA_NONE),
                 "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
+        failure_table_add(listener->server->env,
+                          &(struct client_failure){.kind = CLIENT_FAILURE_QUOTA,
+                                                   .host = peer->host,
+                                                   .object = wire_str(listener->name),
+                                                   .error = limit,
+                                                   .detail = "the connection was closed"});
         env_close(listener->server->env, id, false);
         return NULL;
     }

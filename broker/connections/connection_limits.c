@@ -5,6 +5,7 @@
 #include "broker/memory/budget.h"
 #include "broker/security/authorizer.h"
 #include "common/base/hash.h"
+#include "broker/metrics/failure_table.h"
 #include "common/wire/kafka_error.h"
 
 enum {
@@ -82,6 +83,12 @@ bool connection_limits_can_accept(struct node_listener *listener)
 {
     struct capacity capacity = capacity_of(listener);
     if (capacity.free <= 0) {
+        failure_table_add(
+            listener->server->env,
+            &(struct client_failure){.kind = CLIENT_FAILURE_LIMIT,
+                                     .object = wire_str(listener->name),
+                                     .error = capacity.limit,
+                                     .detail = "the listener is full, so new connections wait"});
         env_log(listener->server->env,
                 warning_limit_level(listener->server->env, &listener->full_warning, KAFKA_NONE),
                 "listener %s is full with %d connections. New connections wait until others "
@@ -129,6 +136,7 @@ static bool take_principal_slot(struct conn *conn)
             "connection of %.200s rejected: the rest of listener %s is reserved for principals "
             "with few connections. Check the client, or raise %s",
             conn->principal->text, conn->listener->name, capacity.limit);
+        memory_report_refusal(conn->account, "connections", capacity.limit);
         return false;
     }
     memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, -1);

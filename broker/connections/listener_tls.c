@@ -3,6 +3,7 @@
 #include "broker/connections/client_connection.h"
 #include "broker/connections/connection_limits.h"
 #include "broker/security/ssl_principal_mapper.h"
+#include "broker/metrics/failure_table.h"
 #include "broker/security/tls_settings.h"
 
 static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_settings *settings,
@@ -119,6 +120,12 @@ bool listener_tls_authenticate(struct conn *conn)
 
 void listener_tls_log_failure(const struct conn *conn, const char *why)
 {
+    failure_table_add(conn->server->env,
+                      &(struct client_failure){.kind = CLIENT_FAILURE_LOGIN,
+                                               .host = conn->peer.host,
+                                               .object = wire_str(conn->listener->name),
+                                               .error = "TLS",
+                                               .detail = why});
     env_log(conn->server->env, listener_auth_failure_level(conn->listener),
             "listener %s: TLS connection from %s:%u failed: %s", conn->listener->name,
             conn->peer.host, conn->peer.port, why);

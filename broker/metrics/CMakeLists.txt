@@ -1,1 +1,1 @@
-module(metrics USES metadata base)
+module(metrics USES metadata memory env acl wire base)

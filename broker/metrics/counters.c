@@ -38,6 +38,7 @@ void counters_free(struct counters *counters)
     for (int i = 0; i < COUNTED_QUOTAS; i++) {
         heavy_hitters_free(&counters->quota_usage[i]);
     }
+    mem_free(counters->failures);
     mem_free(counters);
 }
 

@@ -97,6 +97,7 @@ struct counters {
     struct timing timings[TIMED_EVENTS];
     struct request_counters *requests[REQUEST_TYPES]; /* NULL until the type is first used. */
     struct topic_counters *topics;
+    struct failure_entry *failures; /* See failure_table.h. NULL until a client fails. */
     const struct image *image;
 };
 

@@ -19,6 +19,8 @@ static bool passwords_equal(const char *a, const char *b)
     return equal;
 }
 
+static const char NO_SUCH_USER[] = "the listener's sasl.jaas.config has no such user";
+
 const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password)
 {
     LOCAL_BYTES(option);
@@ -28,7 +30,7 @@ const char *sasl_plain_check(const struct jaas *users, const char *user, const c
         users->module == JAAS_PLAIN ? jaas_option(users, (const char *)option.data) : NULL;
     bool matches = passwords_equal(password, expected != NULL ? expected : "");
     if (expected == NULL) {
-        return "the listener's sasl.jaas.config has no such user";
+        return NO_SUCH_USER;
     }
     return matches ? NULL : "wrong password";
 }
@@ -47,11 +49,13 @@ static enum sasl_outcome plain_step(struct sasl_exchange *exchange,
         return sasl_reject_message(exchange, "the message must contain a user name and a password");
     }
     exchange->user = mem_strdup(user);
+    exchange->is_user_unknown = true;
     if (message[0] != '\0' && strcmp(message, user) != 0) {
         return sasl_reject_message(exchange, SASL_OTHER_IDENTITY);
     }
     struct jaas users = sasl_listener_jaas(context->settings, context->listener, SASL_PLAIN);
     const char *failure = sasl_plain_check(&users, user, password);
+    exchange->is_user_unknown = failure == NO_SUCH_USER;
     jaas_free(&users);
     return failure == NULL ? SASL_SUCCESS : sasl_reject_credentials(exchange, failure);
 }

@@ -42,6 +42,7 @@ static bool find_user(struct sasl_exchange *exchange, const struct sasl_context 
             "the user has no credential for this mechanism; create one with `barnabas user "
             "create`, or for a new cluster with `barnabasd format --add-scram`");
     }
+    exchange->is_user_unknown = false;
     *credential = *found;
     return true;
 }
@@ -69,6 +70,7 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
     }
     mem_free(exchange->user);
     exchange->user = mem_strdup(token->owner + strlen("User:"));
+    exchange->is_user_unknown = false;
     mem_free(exchange->token_requester);
     exchange->token_requester = mem_strdup(token->requester);
     exchange->lifetime_ms =
@@ -129,6 +131,7 @@ static enum sasl_outcome scram_first_step(struct sasl_exchange *exchange,
         return sasl_reject_message(exchange, "the client-first message is malformed");
     }
     exchange->user = mem_strdup(user);
+    exchange->is_user_unknown = true;
     while (rest != NULL) {
         if (strcasecmp(strsep(&rest, ","), "tokenauth=true") == 0) {
             exchange->is_from_token = true;

@@ -25,6 +25,7 @@ struct sasl_exchange {
     struct bytes reply;    /* the message for the client, which may be empty */
     bool lacks_reply;      /* There is no last message, not even an empty one. */
     char *user;            /* the user name, or NULL; it is proven only by SASL_SUCCESS */
+    bool is_user_unknown;  /* `user` matches no credential, so it may be a misplaced password. */
     int64_t lifetime_ms;   /* the time until the credential expires, or 0 if it does not */
     bool is_from_token;    /* The credential was a delegation token of `user`. */
     char *token_requester; /* the principal that created that token, or NULL */

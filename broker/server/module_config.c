@@ -7,6 +7,7 @@
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
+#include "broker/metrics/failure_table.h"
 #include "common/wire/kafka_error.h"
 
 struct override {
@@ -164,6 +165,7 @@ void module_config_apply_memory(const struct broker *broker)
         .share_bytes = settings_long(values, "client.memory.max.bytes.per.principal"),
         .request_bytes = settings_long(values, "queued.max.request.bytes")};
     memory_budget_configure(broker->env, limits);
+    memory_budget_observe(broker->env, failure_table_add_refusal);
 }
 
 void module_config_apply_log_dir(const struct broker *broker, struct log_dir *dir)

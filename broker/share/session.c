@@ -193,6 +193,7 @@ static bool has_free_slot(struct shares *shares, const struct memory_account *ac
                         shares->statistics.sessions)) {
         return true;
     }
+    memory_report_refusal(account, "share sessions", "group.share.max.share.sessions");
     if (logger_limit_is_first(&shares->session_warnings, env_now_ms(shares->env),
                               WARNING_INTERVAL_MS)) {
         env_warn(shares->env,

@@ -118,6 +118,9 @@ enum err wire_get_request_header(struct wire_in *in, struct wire_request_header 
     }
     if (api == NULL || header->api_version < api->request->min ||
         header->api_version > api->request->max) {
+        struct wire_in rest = *in; /* The client id only serves to report the client. */
+        struct wire_str client_id = get_client_id(&rest);
+        header->client_id = rest.error == ERR_NONE ? client_id : WIRE_STR_NULL;
         return ERR_UNSUPPORTED;
     }
     header->client_id = get_client_id(in);

@@ -332,11 +332,31 @@ groups:
           sum by (job, instance)
           (increase(barnabas_client_memory_refusals_total{pool=~"state.*|backlog|connections", use!="fetch_sessions"}[10m])) > 0
         for: 1m
-        labels: {severity: warning, condition: client_memory_exhausted}
+        labels: {severity: warning, condition: shared_limit_exhausted}
         annotations:
           summary: >-
             {{ $labels.instance }} rejects or disconnects clients that use too much memory.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
+
+      - alert: BarnabasSharedLimitExhausted
+        expr: |
+          barnabas_continuous_client_failures{kind="exhausted limit"} > 0
+        for: 5m
+        labels: {severity: warning, condition: shared_limit_exhausted}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} keeps refusing clients because of a shared limit.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharedlimitexhausted
+
+      - alert: BarnabasWritesFailing
+        expr: |
+          barnabas_continuous_client_failures{kind="failed write"} > 0
+        for: 2m
+        labels: {severity: warning, condition: writes_failing}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot store the records of some producers.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswritesfailing
 
       - alert: BarnabasUnexplainedData
         expr: |

@@ -360,6 +360,9 @@ static const struct command commands[] = {
 
     {"client list", "", "list the clients with their traffic, the busiest first",
      .view = &view_clients},
+    {"client list-failures", "",
+     "list the rejected writes, failed logins and other failures of the last ten minutes",
+     .view = &view_client_failures},
 
     {"connector list", "[TOPIC]",
      "list the connectors with their state and lag, or those that write or read a topic",
@@ -577,6 +580,7 @@ static const struct command_alias aliases[] = {
     {"damage", "partition list-damage"},
     {"groups", "group list"},
     {"clients", "client list"},
+    {"failures", "client list-failures"},
     {"connectors", "connector list"},
     {"transactions", "transaction list"},
     {"schemas", "schema list"},

@@ -61,6 +61,9 @@ struct broker_status {
     const char *slow_dir;   /* The log directory behind slowness[SLOW_DISK], or NULL. */
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
+    struct model_client_failure *client_failures; /* See client_failures.h. */
+    int client_failure_count;
+    bool reports_client_failures;
     struct tiering_failure remote_storage_failure;
     const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
     const char *description_error; /* Why it cannot write the cluster's description, or NULL. */

@@ -12,6 +12,7 @@
 #include "console/model/policy_usage.h"
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
+#include "console/model/client_failures.h"
 #include "console/model/transactions.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
@@ -174,6 +175,16 @@ static void describe_doubted_clocks(const struct model *m, struct model_cause *o
     }
     text_add(out->what, " %s in doubt", count == 1 ? "is" : "are");
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
+static void describe_failures(const struct model *m, struct model_cause *out)
+{
+    const struct model_client_failure *f = client_failures_worst(m, out->reason);
+    text_add(out->what, "%s", health_condition_of(out->reason)->what);
+    if (f != NULL) {
+        client_failure_describe(m, f, health_condition_of(client_failure_condition(f))->advice,
+                                out);
+    }
 }
 
 static int64_t count_interrupted(const struct model *m)
@@ -704,11 +715,12 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "the difference. Compare `date -u` on the hosts, and check their time service. "
                 "Correct the clock that is wrong, or [confirm](operations.md#wrong-clocks) one "
                 "that is right."}},
-    [MODEL_REASON_CLIENT_MEMORY] = {
-        .key = "client_memory_exhausted", .severity = MODEL_HEALTH_WARNING,
-        .what = "client memory exhausted",
-        .cause = "a node rejects or disconnects clients that use too much memory",
-        .advice = "find the principal in the node's log",
+    [MODEL_REASON_LIMIT_EXHAUSTED] = {
+        .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
+        .what = "shared limit exhausted",
+        .cause = "a broker has no memory, connections or sessions left for a client",
+        .advice = "stop the client that leaks, or else raise the limit",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
         .alerts[0] = {.name = "BarnabasClientMemoryExhausted", .duration = "1m",
             .expr = "sum by (job, instance) "
                 "(increase(barnabas_client_memory_refusals_total"
@@ -719,7 +731,23 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "A principal has reached its [share of memory](security.md#limits), or "
                 "all clients together have reached the budget. The log names the principal, the "
                 "use and the setting. Look for a client that leaks groups, producers or "
-                "connections, or else raise the setting, which needs no restart."}},
+                "connections, or else raise the setting, which needs no restart."},
+        .alerts[1] = {.name = "BarnabasSharedLimitExhausted", .duration = "5m",
+            .expr = "barnabas_continuous_client_failures{kind=\"exhausted limit\"} > 0",
+            .summary = "{{ $labels.instance }} keeps refusing clients because of a shared limit.",
+            .runbook = "`barnabas client list-failures` names the [limit](security.md#limits), and "
+                "`barnabas client list` shows each client's connections."}},
+    [MODEL_REASON_WRITES_FAIL] = {
+        .key = "writes_failing", .severity = MODEL_HEALTH_WARNING,
+        .what = "writes failing",
+        .cause = "a partition lacks in-sync replicas, disk space or a working disk",
+        .advice = "check the topic's in-sync replicas and the broker's disks",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .alerts[0] = {.name = "BarnabasWritesFailing", .duration = "2m",
+            .expr = "barnabas_continuous_client_failures{kind=\"failed write\"} > 0",
+            .summary = "{{ $labels.instance }} cannot store the records of some producers.",
+            .runbook = "`barnabas client list-failures` names the topics and the errors, and "
+                "`barnabas cluster check` the broker or disk that causes them."}},
     [MODEL_REASON_UNEXPLAINED] = {
         .key = "unexplained_data", .severity = MODEL_HEALTH_WARNING,
         .what = "set-aside items unexplained",
@@ -891,11 +919,47 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "clients", .unfiltered = true,
         .count = clients_count_floods, .describe = clients_describe_floods,
         .no_alert = "The metrics have only the clients that have a quota."},
+    [MODEL_REASON_RECENT_FAILURES] = {
+        .key = "requests_failed_recently", .severity = MODEL_HEALTH_OK,
+        .what = "requests failed recently",
+        .cause = "a limit was reached or writes failed, but not continuously",
+        .advice = "see: barnabas client list-failures",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "A restart can cause this. Continuous failures have their own alerts."},
+    [MODEL_REASON_WRITES_REJECTED] = {
+        .key = "writes_rejected", .severity = MODEL_HEALTH_OK,
+        .what = "writes rejected",
+        .cause = "a producer sends batches that the topic does not accept",
+        .advice = "correct the producer",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "The owner of the application must act, not the operator."},
+    [MODEL_REASON_ACCESS_DENIED] = {
+        .key = "access_denied", .severity = MODEL_HEALTH_OK,
+        .what = "access denied",
+        .cause = "the ACLs do not let a client read or write",
+        .advice = "find out whether the client should have access, and review its ACLs",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "The owner of the application must act, not the operator."},
+    [MODEL_REASON_QUOTA_STARVES] = {
+        .key = "quota_exceeded", .severity = MODEL_HEALTH_OK,
+        .what = "quota far exceeded",
+        .cause = "a quota delays requests for over 10 s, or closes connections",
+        .advice = "reduce the client's traffic or batch size, or review the quota",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "The owner of the application must act, not the operator."},
+    [MODEL_REASON_UNSUPPORTED_REQUESTS] = {
+        .key = "requests_unsupported", .severity = MODEL_HEALTH_OK,
+        .what = "requests unsupported",
+        .cause = "a request has an unsupported version, or is malformed or too large",
+        .advice = "upgrade the client's library, and check its protocol settings",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
+        .no_alert = "The owner of the application must act, not the operator."},
     [MODEL_REASON_FAILED_LOGINS] = {
         .key = "logins_failing", .severity = MODEL_HEALTH_OK,
         .what = "logins failing",
         .cause = "a client has wrong credentials or uses the wrong protocol",
-        .advice = "find the address and the user in the node's log",
+        .advice = "if the client is yours, correct its credentials and SASL settings",
+        .view = "failures", .count_of = client_failures_count, .describe = describe_failures,
         .alerts[0] = {.name = "BarnabasAuthenticationFailures", .duration = "10m",
             .expr = "rate(kafka_server_socket_server_metrics_failed_authentication_total[5m]) > "
                 "0.5",

@@ -45,6 +45,7 @@ struct health_condition {
     bool (*of_group)(const struct model_group *g);
     bool (*of_voter)(const struct model *m, const struct model_voter *v);
     int64_t (*count)(const struct model *m); /* Counts affected objects of any other kind. */
+    int64_t (*count_of)(const struct model *m, enum model_reason_id id); /* For several rows. */
 
     /* model_causes() reports the condition with `what`, `cause` and `advice`, unless one of the
      * following is set. */

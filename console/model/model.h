@@ -138,7 +138,8 @@ enum model_reason_id {
     MODEL_REASON_LOST_RECORDS,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
-    MODEL_REASON_CLIENT_MEMORY,
+    MODEL_REASON_LIMIT_EXHAUSTED,
+    MODEL_REASON_WRITES_FAIL,
     MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
     MODEL_REASON_FILE_DESCRIPTORS,
@@ -154,6 +155,11 @@ enum model_reason_id {
     MODEL_REASON_INTERRUPTED,  /* A change in this user's journal is unfinished. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
+    MODEL_REASON_RECENT_FAILURES,
+    MODEL_REASON_WRITES_REJECTED,
+    MODEL_REASON_ACCESS_DENIED,
+    MODEL_REASON_QUOTA_STARVES,
+    MODEL_REASON_UNSUPPORTED_REQUESTS,
     MODEL_REASON_FAILED_LOGINS,
     MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,

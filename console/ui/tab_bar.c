@@ -33,6 +33,7 @@ static int active_tab(const struct ui *ui)
     for (int depth = ui->depth - 1; depth >= 0; depth--) {
         enum view_id id = ui->stack[depth]->id;
         id = security_is_view(id)                          ? VIEW_USERS
+             : id == VIEW_CLIENT_FAILURES                  ? VIEW_CLIENTS
              : view_ops_of(id)->rows_from == MODEL_CONNECT ? VIEW_CONNECTORS
                                                            : id;
         for (int i = 0; i < TAB_COUNT; i++) {

@@ -8,6 +8,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/statistics.h"
+#include "broker/metrics/failure_table.h"
 #include "tests/broker/three_broker_fixture.h"
 
 static struct one_broker *server;
@@ -240,11 +241,95 @@ static void test_followers_are_nodes(void **state)
     arena_free(&arena);
 }
 
+/* Returns the first failure of a client id that `reader` sees, or NULL. */
+static const struct describe_statistics_response_client_failure *
+find_failure(struct raw_conn *reader, const char *client_id)
+{
+    struct describe_statistics_request request = {.sections = STATISTICS_BROKER};
+    const struct describe_statistics_response *response =
+        raw_conn_call(reader, WIRE_DESCRIBE_STATISTICS, 0, &request, &arena);
+    FOR_EACH_ITEM(failure, response->broker->client_failures) {
+        if (wire_str_is(failure->client_id, client_id)) {
+            return failure;
+        }
+    }
+    return NULL;
+}
+
+static const struct describe_statistics_response_client_failure *
+get_failure(struct raw_conn *reader, const char *client_id)
+{
+    const struct describe_statistics_response_client_failure *failure =
+        find_failure(reader, client_id);
+    ASSERT(failure != NULL);
+    return failure;
+}
+
+static void test_failure_states_and_access(void **state)
+{
+    (void)state;
+    struct raw_conn *bob = connect_as("bob", "shop");
+    allow_describe("User:bob", ACL_CLUSTER, "kafka-cluster");
+    for (int seconds = 0; seconds <= 16; seconds += 4) {
+        produce(bob, 10);
+        assert_int_equal(get_failure(admin, "shop")->state, seconds < 5 ? CLIENT_FAILURE_BRIEF
+                                                            : seconds < 15
+                                                                ? CLIENT_FAILURE_REPEATED
+                                                                : CLIENT_FAILURE_CONTINUOUS);
+        one_broker_run(server, 4000);
+    }
+    assert_int_equal(get_failure(admin, "shop")->kind, CLIENT_FAILURE_DENIED);
+    assert_int_equal(get_failure(admin, "shop")->count, 5);
+    assert_true(wire_str_is(get_failure(admin, "shop")->object, "t"));
+    assert_int_equal(get_failure(bob, "shop")->object.size, 0);
+    one_broker_run(server, 7000);
+    assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_REPEATED);
+    produce(bob, 10);
+    assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_REPEATED);
+    one_broker_run(server, 46000);
+    assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_ENDED);
+    one_broker_run(server, 560000);
+    assert_null(find_failure(admin, "shop"));
+    raw_conn_free(bob);
+}
+
+static void fail_login(const char *user, const char *host, const char *client_id)
+{
+    failure_table_add(sim_node_env(server->node),
+                      &(struct client_failure){.kind = CLIENT_FAILURE_LOGIN,
+                                               .user = user,
+                                               .host = host,
+                                               .client_id = wire_str(client_id)});
+}
+
+static void test_noisy_clients_displace_no_failure(void **state)
+{
+    (void)state;
+    fail_login("alice", "10.0.0.7", "earlier");
+    for (int i = 0; i < 300; i++) {
+        const char *name = arena_printf(&arena, "%d", i);
+        fail_login("mallory", name, name);
+        fail_login(NULL, name, name);
+        one_broker_run(server, 1000);
+    }
+    fail_login("bob", "10.0.0.8", "later");
+    assert_int_equal(get_failure(admin, "earlier")->count, 1);
+    assert_int_equal(get_failure(admin, "later")->count, 1);
+    /* A client that changes its id for each attempt is still reported. */
+    assert_true(get_failure(admin, "299")->is_shared);
+    assert_int_equal(get_failure(admin, "299")->state, CLIENT_FAILURE_CONTINUOUS);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_traffic_by_client_and_partition),
-                                       TEST(test_errors_and_throttling), TEST(test_authorization),
+
+                                       TEST(test_failure_states_and_access),
+
+                                       TEST(test_noisy_clients_displace_no_failure),
+                                       TEST(test_errors_and_throttling),
+                                       TEST(test_authorization),
                                        TEST(test_invented_ids_are_bounded_and_still_counted),
                                        cmocka_unit_test(test_followers_are_nodes)};
     return cmocka_run_group_tests(tests, NULL, NULL);

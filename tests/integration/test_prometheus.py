@@ -72,6 +72,8 @@ FAULTS = {
                for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
     'FileDescriptorsLow': {'process_open_fds': ('30+0', '70+0'), 'process_max_fds': ('100+0', '100+0'), 'barnabas_ready': ('1+0', '1+0')},
     'ClientMemoryExhausted': {'barnabas_client_memory_refusals_total{pool="state",use="groups"}': ('1+0', '0+1')},
+    'SharedLimitExhausted': {'barnabas_continuous_client_failures{kind="exhausted limit"}': ('0+0', '1+0')},
+    'WritesFailing': {'barnabas_continuous_client_failures{kind="failed write"}': ('0+0', '1+0')},
     'GroupStalled': {'kafka_consumergroup_lag': ('1+0', '1+5'), 'kafka_consumergroup_current_offset': ('7+0', '7+0')},
     'HangingTransaction': {'kafka_topic_partition_current_offset': ('9+5', '9+5'), 'kafka_cluster_partition_laststableoffsetlag': ('3+0', '3+5')},
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},

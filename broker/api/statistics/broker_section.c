@@ -12,6 +12,8 @@
 #include "common/base/config.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
+#include "broker/metrics/failure_table.h"
+#include "broker/api/large_request.h"
 #include "common/wire/messages/describe_statistics.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
@@ -189,6 +191,41 @@ describe_remote_storage(struct statistics_call *call)
     return arena_dup(&call->request->arena, &out, sizeof out);
 }
 
+static bool may_describe_object(const struct request *request, const struct failure_entry *entry)
+{
+    /* The ACLs cannot decide on a name that may have been truncated at a character boundary. */
+    return entry->resource_type == 0 ||
+           (strlen(entry->object) < sizeof entry->object - 4 &&
+            api_is_allowed(request, ACL_DESCRIBE, (enum acl_resource_type)entry->resource_type,
+                           wire_str(entry->object)));
+}
+
+static void fill_client_failures(struct request *request,
+                                 struct describe_statistics_response_broker *out)
+{
+    const struct env *env = request->api->env;
+    int64_t now_ms = env_now_ms(env);
+    int position = 0;
+    out->reports_client_failures = true;
+    for (const struct failure_entry *entry; (entry = failure_table_next(env, &position)) != NULL;) {
+        entry = arena_dup(&request->arena, entry, sizeof *entry);
+        *API_APPEND(request, out->client_failures) =
+            (struct describe_statistics_response_client_failure){
+                .kind = (int8_t)entry->kind,
+                .state = (int8_t)failure_entry_state(entry, now_ms),
+                .user = wire_str(entry->user),
+                .host = wire_str(entry->host),
+                .client_id = wire_str(entry->client_id),
+                .object = wire_str(may_describe_object(request, entry) ? entry->object : ""),
+                .error = wire_str(entry->error),
+                .detail = wire_str(entry->detail),
+                .is_shared = entry->is_shared,
+                .count = entry->count,
+                .first_age_ms = now_ms - entry->first_ms,
+                .last_age_ms = MAX(now_ms - entry->last_ms, 0)};
+    }
+}
+
 void statistics_begin_broker(struct statistics_call *call)
 {
     struct request *request = call->request;
@@ -213,6 +250,7 @@ void statistics_begin_broker(struct statistics_call *call)
     fill_latencies(request, out);
     fill_pauses(request, out);
     api_history_fill_statistics(request, out);
+    fill_client_failures(request, out);
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);
     out->doubted_clocks.count = api->statistics.doubted_clock_count;

@@ -13,6 +13,7 @@
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 #include "broker/share/share.h"
+#include "broker/metrics/failure_table.h"
 #include "common/base/version.h"
 
 /* Returns the value of Kafka's BrokerState. */
@@ -145,6 +146,11 @@ static void add_client_memory(const struct env *env, struct samples *out)
         samples_add(out, METRIC_LIMIT_REACHED,
                     samples_label(out, NULL, "limit", shared_limits[id].name),
                     memory_limit_refusals(env, id));
+    }
+    for (enum client_failure_kind kind = 0; kind < CLIENT_FAILURE_KINDS; kind++) {
+        samples_add(out, METRIC_CLIENT_FAILURES,
+                    samples_label(out, NULL, "kind", client_failure_kind_name(kind)),
+                    failure_table_count_continuous(env, kind));
     }
     struct memory_user users[LARGEST_USERS];
     int count = memory_budget_largest(env, users, LARGEST_USERS);

@@ -99,6 +99,21 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     doubted_clocks []int32 0- tag 3 0-
     # The node has recently refused a controller, or a node's request, from another metadata history.
     sees_other_history bool 0- tag 4 0-
+    # The failures of clients in the last ten minutes. An unknown string is empty.
+    client_failures []client_failure 0- tag 10330 0-
+      kind int8 0-  # enum client_failure_kind
+      state int8 0-  # enum client_failure_state
+      user string 0-
+      host string 0-
+      client_id string 0-
+      object string 0-  # Empty for a topic, group or transactional id that the caller may not DESCRIBE.
+      error string 0-  # Kafka's name of the error, or the setting of a limit or quota.
+      detail string 0-
+      is_shared bool 0-  # The strings describe only the latest of several different failures.
+      count int64 0-
+      first_age_ms int64 0-
+      last_age_ms int64 0-
+    reports_client_failures bool 0- tag 10331 0-  # False in 0.10.0.
     # The losses of records that no operator has acknowledged on this broker, or null. DescribeHistory lists them.
     losses losses 0- null 0- tag 10340 0- default null
       count int64 0-  # Of events. Several brokers can report the same unclean election.

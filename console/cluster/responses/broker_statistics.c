@@ -3,6 +3,7 @@
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/broker_pauses.h"
+#include "console/model/client_failures.h"
 #include "console/model/broker_status.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
@@ -130,6 +131,43 @@ static void read_pauses(struct model *draft, struct model_broker *b,
     }
 }
 
+static const char *failure_text(struct model *draft, struct wire_str text)
+{
+    text.size = MIN(text.size, TEXT_MAX / 2);
+    return text.size > 0 ? wire_str_dup(&draft->arena, text) : NULL;
+}
+
+static void read_client_failures(struct model *draft, struct model_broker *b,
+                                 const struct describe_statistics_response_broker *from,
+                                 int64_t now_ms)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    int count = MIN(from->client_failures.count, BROKER_MAX_CLIENT_FAILURES);
+    s->reports_client_failures = from->reports_client_failures;
+    s->client_failures = arena_array(&draft->arena, (size_t)count, sizeof *s->client_failures);
+    s->client_failure_count = 0;
+    FOR_EACH(f, from->client_failures.items, count) {
+        if ((uint8_t)f->kind >= CLIENT_FAILURE_KINDS ||
+            (uint8_t)f->state >= CLIENT_FAILURE_STATES) {
+            continue; /* A later release may have more. */
+        }
+        s->client_failures[s->client_failure_count++] =
+            (struct model_client_failure){.broker = b->id,
+                                          .kind = (enum client_failure_kind)f->kind,
+                                          .state = (enum client_failure_state)f->state,
+                                          .user = failure_text(draft, f->user),
+                                          .host = failure_text(draft, f->host),
+                                          .client_id = failure_text(draft, f->client_id),
+                                          .object = failure_text(draft, f->object),
+                                          .error = failure_text(draft, f->error),
+                                          .detail = failure_text(draft, f->detail),
+                                          .is_shared = f->is_shared,
+                                          .count = counter_of(f->count),
+                                          .first_ms = MAX(now_ms - counter_of(f->first_age_ms), 1),
+                                          .last_ms = MAX(now_ms - counter_of(f->last_age_ms), 1)};
+    }
+}
+
 static void find_blocked_dirs(struct model *draft, struct model_broker *b,
                               const struct describe_statistics_response_broker *from)
 {
@@ -190,6 +228,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     }
     s->sees_other_history = r->broker->sees_other_history;
     read_pauses(draft, b, r, now_ms);
+    read_client_failures(draft, b, r->broker, now_ms);
     find_blocked_dirs(draft, b, r->broker);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);

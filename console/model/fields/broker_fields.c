@@ -7,6 +7,7 @@
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
+#include "console/model/client_failures.h"
 #include "console/model/set_aside_report.h"
 
 struct latency {
@@ -296,6 +297,9 @@ struct field_table broker_status_fields = TABLE(
     {24, AT(sees_other_history), FIELD_FLAG},
     {25, AT(description_error), FIELD_TEXT},
     {0, AT(pauses), FIELD_OPTIONAL, .of = &pause_fields},
+    {33, LIST(client_failures, client_failure_count), .of = &client_failure_fields,
+        .max = BROKER_MAX_CLIENT_FAILURES},
+    {34, AT(reports_client_failures), FIELD_FLAG},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},

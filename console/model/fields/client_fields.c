@@ -1,5 +1,7 @@
 /* The fields of clients. See rows.h for the notation. */
 #include "console/model/clients.h"
+#include "console/model/client_failures.h"
+#include "console/model/freshness.h"
 #include "console/model/fields/rows.h"
 
 /* A total has the key of its rate. rate_fields starts with those, in the order of the measures. */
@@ -110,6 +112,40 @@ struct field_table client_fields = TABLE(
         JSON("partitions", LIST, "Its traffic by partition")},
     {15, ARRAY(reported_milli), FIELD_NUMBER},
     {0, AT(key), FIELD_TEXT},
+);
+#undef OWNER
+
+static const char *const FAILURE_STATES[CLIENT_FAILURE_STATES] = {
+    "ended", "brief", "repeated", "continuous"};
+
+#define OWNER struct model_client_failure
+GETTER(get_failure_kind, client_failure_kind_name(it->kind))
+GETTER(get_failure_state, FAILURE_STATES[it->state])
+GETTER(get_first_age, model_age_ms(m, it->first_ms))
+GETTER(get_last_age, model_age_ms(m, it->last_ms))
+struct field_table client_failure_fields = TABLE(
+    {1, AT(broker), FIELD_NUMBER, OUTPUT("broker", BROKER, "broker", "The reporting broker")},
+    {2, AT(kind), FIELD_BOUNDED, .max = CLIENT_FAILURE_KINDS - 1, .get = get_failure_kind,
+        OUTPUT("kind", TEXT, "kind", "The [kind of failure](guide.md#failing-clients)")},
+    {3, AT(state), FIELD_BOUNDED, .max = CLIENT_FAILURE_STATES - 1, .get = get_failure_state,
+        OUTPUT("state", TEXT, "state", "`brief`, `repeated`, `continuous` or `ended`")},
+    {4, AT(client_id), FIELD_TEXT, HASHED("client"),
+        OUTPUT("client_id", TEXT, "client id", "The client id")},
+    {5, AT(user), FIELD_TEXT, HASHED("user"),
+        OUTPUT("user", TEXT, "user", "The user, if it exists")},
+    {6, AT(host), FIELD_TEXT, HASHED("host"), OUTPUT("host", TEXT, "host", "The client's host")},
+    {7, AT(object), FIELD_TEXT, HASHED("object"), OUTPUT("object", TEXT, "object",
+        "The topic, group, transactional id, listener, API or use of memory")},
+    {8, AT(error), FIELD_TEXT, PUBLIC,
+        OUTPUT("error", TEXT, "error", "Kafka's error name, `TLS`, or the limit or quota")},
+    {9, AT(detail), FIELD_TEXT, JSON("detail", TEXT_OR_NONE, "The broker's explanation")},
+    {10, AT(is_shared), FIELD_FLAG,
+        JSON("shared", FLAG, "The count includes other clients, objects or errors")},
+    {11, AT(count), FIELD_QUANTITY, OUTPUT("count", COUNT, "count", "The number of failures")},
+    {12, AT(first_ms), FIELD_TIME, JSON("first_ms", TIME, "The first failure")},
+    {13, AT(last_ms), FIELD_TIME, JSON("last_ms", TIME, "The latest failure")},
+    {DERIVED(get_first_age), COLUMN("first_age", DURATION, "first")},
+    {DERIVED(get_last_age), COLUMN("last_age", DURATION, "last")},
 );
 #undef OWNER
 

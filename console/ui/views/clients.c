@@ -3,6 +3,7 @@
 #include "console/model/clients.h"
 #include "console/model/freshness.h"
 #include "console/term/column.h"
+#include "console/model/client_failures.h"
 #include "console/ui/views/view.h"
 
 static int64_t rate_of(const struct row *row, enum client_measure measure)
@@ -157,6 +158,11 @@ static void list_header(const struct view *v, struct view_head *h)
     if (all->omitted_count > 0 || client_load(&all->omitted) > 0) {
         HEAD_LINE(h, STYLE_NORMAL, "not listed, because there are too many clients: %s",
                   add_traffic(&all->omitted, TEXT_BUFFER));
+    }
+    if (ARRAY_ANY(b, v->model->brokers, v->model->broker_count,
+                  client_failures_of_broker(v->model, b) > 0)) {
+        HEAD_LINE(h, STYLE_NOTICE,
+                  "clients have failed recently; see: barnabas client list-failures");
     }
     view_head_text(h, STYLE_DIM, clients_describe_gap(v->model, gap) ? gap : NULL);
 }

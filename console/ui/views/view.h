@@ -55,6 +55,7 @@
     X(VIEW_DIR_REPLICAS, view_dir_replicas) /* The replicas in one log directory. */ \
     X(VIEW_DAMAGE, view_damage) /* The damaged ranges of all replicas. */ \
     X(VIEW_CLIENT, view_client) /* One client's traffic by topic and partition. */ \
+    X(VIEW_CLIENT_FAILURES, view_client_failures) \
     X(VIEW_PARTITION, view_partition) /* One partition's writers, readers, keys and replicas. */ \
     X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
     X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
