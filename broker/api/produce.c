@@ -20,6 +20,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/produce.h"
+#include "broker/api/throttling.h"
 #include "common/wire/request_response.h"
 
 enum {
@@ -131,6 +132,9 @@ static void count_for_client(const struct produce_part *part)
         request_metrics_write_failure(request, &part->topic_id, part->append.error,
                                       part->append.message);
     } else if (batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
+        if (request->throttled_kinds != 0) {
+            throttling_check_batch_age(request, batch.max_timestamp);
+        }
         struct client_transfer transfer = {.bytes_in = records->size,
                                            .records_in = batch.records_count};
         client_count_transfer(&request->counted_as, &part->topic_id, part->in->index, transfer,

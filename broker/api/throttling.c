@@ -16,6 +16,9 @@ enum { DEBT_RECHECK_MS = 1000, RESERVATION_MS = 50 };
 /* A quota that delays one request for a third of the default request.timeout.ms starves its client.
  * Shorter delays only pace it. */
 enum { STARVATION_MS = 10000 };
+/* By default no producer keeps a batch for longer, so older timestamps are the application's own.
+ */
+enum { BATCH_AGE_MAX_MS = 300000 };
 
 static bool is_cluster_traffic(const struct request *request)
 {
@@ -73,9 +76,8 @@ static void take_tokens(const struct api_context *api, enum quota_kind kind,
 }
 
 static void report_starvation(const struct request *request, enum quota_kind kind,
-                              const struct token_bucket *bucket)
+                              const struct token_bucket *bucket, int64_t wait_ms)
 {
-    int64_t wait_ms = MAX(request->throttled_total_ms, token_bucket_wait_ms(bucket, 0));
     if (kind != QUOTA_MUTATIONS && wait_ms > STARVATION_MS) {
         struct err_text detail;
         err_set(&detail, "a quota of %.0f delays a request for %lld s", bucket->rate,
@@ -87,6 +89,18 @@ static void report_starvation(const struct request *request, enum quota_kind kin
                                     .error = quota_keys[kind],
                                     .detail = detail.text,
                                     .lasts_ms = STARVATION_MS});
+    }
+}
+
+void throttling_check_batch_age(struct request *request, int64_t timestamp_ms)
+{
+    ASSERT(request->throttled_kinds != 0);
+    enum quota_kind kind =
+        request->throttled_kinds & 1u << QUOTA_PRODUCE ? QUOTA_PRODUCE : QUOTA_REQUEST_TIME;
+    const struct token_bucket *bucket = bucket_of(request, kind);
+    int64_t wall_ms = env_wall_ms(request->api->env);
+    if (bucket != NULL && timestamp_ms >= wall_ms - BATCH_AGE_MAX_MS && timestamp_ms < wall_ms) {
+        report_starvation(request, kind, bucket, wall_ms - timestamp_ms);
     }
 }
 
@@ -106,7 +120,8 @@ static void throttle(struct request *request, enum quota_kind kind,
     client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
     request->throttled_total_ms += added_ms;
     if (bucket != NULL) {
-        report_starvation(request, kind, bucket);
+        report_starvation(request, kind, bucket,
+                          MAX(request->throttled_total_ms, token_bucket_wait_ms(bucket, 0)));
         count_usage(
             request->api, kind, bucket,
             (struct quota_amounts){.throttled_requests = !(request->throttled_kinds & 1u << kind),

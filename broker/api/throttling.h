@@ -22,5 +22,8 @@ int32_t throttling_fetch_allowance(struct request *request);
 /* Charges created or deleted partitions to controller_mutation_rate (KIP-599). Returns false, and
  * charges nothing, if the operation must be rejected because the client is over its quota. */
 bool throttling_admit_mutation(struct request *request, int32_t partitions);
+/* Reports a throttled Produce request whose batch has waited too long. Pipelined requests wait in
+ * the socket, each for many short delays, and only their timestamps (Unix time) show the sum. */
+void throttling_check_batch_age(struct request *request, int64_t timestamp_ms);
 /* Returns `response`, or a copy in the request's arena that states the throttle time. */
 const void *throttling_finish(struct request *request, const void *response);

@@ -88,7 +88,7 @@ def test_mistakes_of_clients_are_notices():
             conn.request(1, 0, b'')
 
     with repeating(producer(broker, 'shop', 'orders', batch(1, 1000), Acks=0), producer(broker, 'starved', 'logs', batch(1, 8000)),
-                   producer(broker, 'paced', 'logs', batch(1, 8000)), reader('alice', 'hush'), reader('alice', 'wrong'),
+                   lambda: producer(broker, 'paced', 'logs', batch(1, 8000))(), reader('alice', 'hush'), reader('alice', 'wrong'),
                    reader('hush', 'alice'), old_client, lambda: Conn(apps, tls=ssl.create_default_context())):
         done = check_until(broker, 'client shop', 'MESSAGE_TOO_LARGE for orders', 'max.message.bytes', 'client starved', 'wrong password',
                            'TOPIC_AUTHORIZATION_FAILED for orders', 'UNSUPPORTED_VERSION for Fetch')
@@ -130,3 +130,18 @@ def test_failing_writes_are_a_warning():
     cluster.broker(2).stop()
     with repeating(producer(cluster.broker(1), 'shop', 'orders', batch(1, 10))):
         check_until(cluster.broker(1), 'writes failing for client shop', 'NOT_ENOUGH_REPLICAS for orders')
+
+
+@pytest.mark.long
+def test_quota_starves_pipelined_requests(broker):
+    """librdkafka sends many small requests, of which none is throttled for long."""
+    with broker.connect() as admin:
+        assert admin.create_topic('logs', 1, 1) == 0
+        admin.call('AlterClientQuotas', 0, Entries=[dict(Entity=[dict(EntityType='client-id', EntityName='shop')],
+                                                         Ops=[dict(Key='producer_byte_rate', Value=1024.0)])])
+    with subprocess.Popen(['kcat', '-b', broker.address, '-P', '-t', 'logs', '-Xclient.id=shop'], stdin=subprocess.PIPE, bufsize=0) as kcat:
+        try:
+            with repeating(lambda: kcat.stdin.write(b'x' * 2047 + b'\n')):
+                check_until(broker, 'quota far exceeded for client shop')
+        finally:
+            kcat.kill()
