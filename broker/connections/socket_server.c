@@ -20,6 +20,9 @@ static void set_advertised(struct socket_server *server, struct node_listener *l
 {
     const struct endpoint *advertised =
         endpoints_find(&server->settings->advertised, listener->name);
+    if (advertised == NULL) {
+        advertised = endpoints_find(&server->settings->advertised_controllers, listener->name);
+    }
     const char *host =
         advertised != NULL && advertised->host[0] != '\0' ? advertised->host : listener->host;
     bool wildcard = host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;

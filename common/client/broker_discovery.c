@@ -313,9 +313,11 @@ struct cluster_link *discovery_resolve(struct pending_request *pending, int64_t 
     struct cluster *c = pending->cluster;
     pending->needs_metadata = false;
     if (pending->kind == CLUSTER_ANY) {
-        struct cluster_link *link = links_least_loaded(c);
+        struct cluster_link *link = links_choose_any(c);
         c->needs_any_broker = c->needs_any_broker || link == NULL;
-        return link;
+        bool is_lookup = pending->request.done == metadata_done; /* The survey depends on it. */
+        return link != NULL && !is_lookup && survey_delays_request(pending, link, now_ms) ? NULL
+                                                                                          : link;
     }
     if (pending->kind == CLUSTER_BROKER) {
         return resolve_broker(pending, pending->broker_id);

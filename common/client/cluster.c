@@ -28,6 +28,7 @@ enum err cluster_new(const char *bootstrap, const struct cluster_options *option
     c->client_id = options->client_id != NULL ? mem_strdup(options->client_id) : NULL;
     c->options.client_id = c->client_id;
     c->controller_id = -1;
+    c->survey_wake_ms = INT64_MAX;
     list_init(&c->links);
     list_init(&c->waiting);
     list_init(&c->sent);
@@ -148,6 +149,9 @@ static void pending_on_response(void *ctx, const struct client_result *result)
     if (result->response != NULL) {
         discovery_apply_response(pending->cluster, pending->request.api_key, result->response);
     }
+    if (result->response != NULL && pending->request.api_key == WIRE_API_VERSIONS) {
+        link_note_versions(pending->link, result->response);
+    }
     pending->request.done(pending->request.ctx, result);
     pending_free(pending);
 }
@@ -174,6 +178,7 @@ static void pending_dispatch(struct pending_request *pending, struct cluster_lin
         return;
     }
     pending_unqueue(pending);
+    pending->link = link;
     list_push(&pending->cluster->sent, &pending->node);
 }
 
@@ -188,6 +193,10 @@ static void pending_step(struct pending_request *pending, int64_t now_ms)
         pending->link = NULL;
     } else if (link->state == LINK_READY) {
         pending_dispatch(pending, link, now_ms);
+    } else if (link->auth_failed && now_ms < link->retry_ms &&
+               pending->cluster->options.prefers_newest_metadata) {
+        /* A survey may have started the long backoff, which must not look like a timeout. */
+        pending_fail(pending, link->error, 0, link->why.text);
     } else {
         pending->link = link;
         link_ensure_connecting(link, now_ms);
@@ -203,7 +212,7 @@ static void pending_expire(struct pending_request *pending)
     } else if (pending->link != NULL) {
         err_set(&why, "%s: no connection within %" PRId64 " ms", pending->link->name,
                 pending->request.timeout_ms);
-    } else if (links_least_loaded(pending->cluster) != NULL) {
+    } else if (links_choose_any(pending->cluster) != NULL) {
         err_set(&why, "could not find the target broker within %" PRId64 " ms",
                 pending->request.timeout_ms);
     } else {
@@ -217,6 +226,7 @@ static void process_waiting(struct cluster *c, int64_t now_ms)
 {
     c->needs_any_broker = false;
     c->needs_metadata = false;
+    c->survey_wake_ms = INT64_MAX;
     bool again = true;
     while (again) { /* repeat if this pass queued Metadata or FindCoordinator requests */
         c->dirty = false;
@@ -285,6 +295,22 @@ const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_i
 {
     int at = discovery_find_broker(c, broker_id);
     return at >= 0 && c->node_links[at]->state == LINK_READY ? c->node_links[at]->conn : NULL;
+}
+
+enum err cluster_connect_error(const struct cluster *c, int32_t broker_id, struct err_text *text)
+{
+    int at = discovery_find_broker(c, broker_id);
+    err_set(text, "%s", at < 0 ? "" : c->node_links[at]->why.text);
+    return at < 0 ? ERR_NONE : c->node_links[at]->error;
+}
+
+int64_t cluster_newest_metadata_offset(const struct cluster *c)
+{
+    int64_t newest = -1;
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
+        newest = link->state == LINK_READY ? MAX(newest, link->metadata_offset) : newest;
+    }
+    return newest;
 }
 
 bool cluster_unreachable(const struct cluster *c, struct err_text *text)

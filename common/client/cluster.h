@@ -60,6 +60,9 @@ struct cluster_options {
      * server that responded first. Clients that share it wait only once for silent servers. It may
      * be NULL, and must otherwise outlive the client. */
     struct client_address *preferred;
+    /* CLUSTER_ANY requests go to a node with the newest metadata. To compare the nodes, the client
+     * connects to several of them, which can delay such a request by up to half of its timeout. */
+    bool prefers_newest_metadata;
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */
@@ -143,6 +146,11 @@ bool cluster_uses_controller_endpoints(const struct cluster *c);
 /* Returns the connection to a broker, or NULL if none is ready. The pointer is valid until the
  * cluster is next modified. */
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id);
+/* Returns the error that ended the last connection or attempt to connect to a broker, and sets
+ * `text`. Returns ERR_NONE if there is none, if the broker is connected, or if it is unknown. */
+enum err cluster_connect_error(const struct cluster *c, int32_t broker_id, struct err_text *text);
+/* Returns the highest metadata offset that a connected node has reported, or -1. */
+int64_t cluster_newest_metadata_offset(const struct cluster *c);
 /* True if every bootstrap server and known broker has failed since the last successful connection.
  * `text` receives each address with its error. */
 bool cluster_unreachable(const struct cluster *c, struct err_text *text);

@@ -37,9 +37,17 @@ struct cluster_link {
     struct client_conn *conn; /* the connection's protocol state; NULL while disconnected */
     int64_t deadline_ms;      /* deadline for connecting and the handshake */
     int64_t backoff_ms;
-    int64_t retry_ms;    /* earliest time of the next connection attempt */
-    struct err_text why; /* message of the last failure, or "" */
-    int64_t tried_ms;    /* when `tried` was last set */
+    int64_t retry_ms;     /* earliest time of the next connection attempt */
+    struct err_text why;  /* message of the last failure, or "" */
+    int64_t tried_ms;     /* when `tried` was last set */
+    enum err error;       /* the code that belongs to `why` */
+    int64_t handshake_ms; /* how long connecting and the handshake took */
+    /* While the link is ready: the node's last applied metadata offset or -1, and when it was read.
+     */
+    int64_t metadata_offset;
+    int64_t metadata_read_ms;
+    bool is_surveyed; /* the survey that began at surveyed_ms has no response yet */
+    int64_t surveyed_ms;
 };
 
 /* A request that has not completed yet. It stays on the client's `waiting` list until its broker is
@@ -58,7 +66,7 @@ struct pending_request {
      * still unknown after a later refresh, the request fails. */
     uint64_t lookups_seen;
     bool needs_metadata;       /* waiting for a metadata refresh */
-    struct cluster_link *link; /* the connection that the request is waiting for */
+    struct cluster_link *link; /* the connection that the request is waiting for, or was sent on */
     enum err error;
     enum kafka_error kafka_error;
     char *why;
@@ -105,6 +113,10 @@ struct cluster {
     struct describe_cluster_request controllers_request;
     struct coordinator *coordinators;
 
+    int64_t survey_began_ms;
+    int64_t next_survey_ms;
+    int64_t survey_wake_ms; /* when a request stops waiting for the survey, or INT64_MAX */
+
     struct list waiting;
     struct list sent;
     struct list failed;
@@ -127,13 +139,21 @@ struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port
 void link_free(struct cluster_link *link);
 /* Starts connecting to the broker if it is disconnected and its reconnect backoff has expired. */
 void link_ensure_connecting(struct cluster_link *link, int64_t now_ms);
-struct cluster_link *links_least_loaded(struct cluster *c);
+struct cluster_link *links_choose_any(struct cluster *c);
 /* Connects to the next untried address, for requests that any broker can handle. */
 void links_connect_any(struct cluster *c, int64_t now_ms);
 void links_tick(struct cluster *c, int64_t now_ms);
 int64_t links_next_deadline(const struct cluster *c);
 /* Writes each bootstrap and broker address, with its last connection error, to `text`. */
 void links_describe_errors(const struct cluster *c, struct err_text *text);
+
+/* Stores the metadata offset of a node's ApiVersions response. */
+void link_note_versions(struct cluster_link *link, const struct api_versions_response *r);
+
+/* Returns true if a CLUSTER_ANY request must wait until other nodes have been compared with `best`,
+ * which is ready. Starts that comparison if it is due. */
+bool survey_delays_request(struct pending_request *pending, const struct cluster_link *best,
+                           int64_t now_ms);
 
 /* Returns the index of a broker in the broker table, or -1. */
 int discovery_find_broker(const struct cluster *c, int32_t id);

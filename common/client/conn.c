@@ -98,6 +98,12 @@ void client_conn_free(struct client_conn *c)
     mem_free(c);
 }
 
+const struct api_versions_response *client_conn_versions(const struct client_conn *c)
+{
+    ASSERT(c->state == CLIENT_READY);
+    return &c->versions;
+}
+
 bool client_conn_ready(const struct client_conn *c)
 {
     return c->state == CLIENT_READY;

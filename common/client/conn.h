@@ -113,6 +113,8 @@ bool client_conn_may_need_sasl(const struct client_conn *c);
 /* Returns the number of in-flight requests, including those that have timed out. */
 uint32_t client_conn_outstanding(const struct client_conn *c);
 
+/* Returns the ApiVersions response of the handshake of a ready connection, which owns it. */
+const struct api_versions_response *client_conn_versions(const struct client_conn *c);
 /* Gets the broker's version range for an API. Returns false if the API is unsupported or the
  * ApiVersions response has not arrived. */
 bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *min, int16_t *max);

@@ -8,6 +8,7 @@
  * with the error of each address. */
 #include "common/base/stagger.h"
 #include "common/client/cluster_internal.h"
+#include "common/wire/messages/api_versions.h"
 
 static void on_send(void *ctx, struct buf *frame);
 static void on_ready(void *ctx);
@@ -90,17 +91,28 @@ static void on_send(void *ctx, struct buf *frame)
     c->transport->send(c->transport_ctx, link->handle, frame);
 }
 
+void link_note_versions(struct cluster_link *link, const struct api_versions_response *r)
+{
+    link->metadata_offset = r->finalized_features_epoch;
+    link->metadata_read_ms = link->cluster->now_ms;
+    link->is_surveyed = false;
+}
+
 static void on_ready(void *ctx)
 {
     struct cluster_link *link = ctx;
     ASSERT(link->state == LINK_HANDSHAKING);
     struct client_address *preferred = link->cluster->options.preferred;
-    if (preferred != NULL && link->bootstrap && links_least_loaded(link->cluster) == NULL) {
+    if (preferred != NULL && link->bootstrap && links_choose_any(link->cluster) == NULL) {
         snprintf(preferred->host, sizeof preferred->host, "%s", link->host);
         preferred->port = link->port;
     }
     link->state = LINK_READY;
     link->was_ready = true;
+    link->error = ERR_NONE;
+    link->handshake_ms =
+        link->cluster->now_ms - (link->deadline_ms - link->cluster->options.connect_ms);
+    link_note_versions(link, client_conn_versions(link->conn));
     link->auth_failed = false;
     link->backoff_ms = 0;
     err_set(&link->why, "%s", "");
@@ -198,6 +210,8 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
         !link->bootstrap) {
         explain_advertised(link);
     }
+    link->error = error;
+    link->is_surveyed = false;
     link->address_stale = true;
     link->backoff_ms = link->backoff_ms > 0 ? link->backoff_ms * 2 : c->options.backoff_ms;
     link->backoff_ms = MIN(link->backoff_ms, c->options.backoff_limit_ms);
@@ -264,6 +278,7 @@ void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t no
     struct cluster *c = link->cluster;
     ASSERT(link->state == LINK_HANDSHAKING || link->state == LINK_READY);
     struct err_text why;
+    c->now_ms = now_ms;
     enum err e = client_conn_frame(link->conn, frame, now_ms, &why);
     if (e != ERR_NONE) {
         link_fail(link, e, why.text, now_ms);
@@ -271,14 +286,22 @@ void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t no
     cluster_tick(c, now_ms);
 }
 
-/* Returns the ready connection with the fewest in-flight requests, which avoids a hung broker. */
-struct cluster_link *links_least_loaded(struct cluster *c)
+/* Counting the in-flight requests avoids a hung broker, whose offset the others soon reach. */
+static bool is_better(const struct cluster_link *link, const struct cluster_link *other)
+{
+    if (link->cluster->options.prefers_newest_metadata &&
+        link->metadata_offset != other->metadata_offset) {
+        return link->metadata_offset > other->metadata_offset;
+    }
+    return client_conn_outstanding(link->conn) < client_conn_outstanding(other->conn);
+}
+
+struct cluster_link *links_choose_any(struct cluster *c)
 {
     struct cluster_link *best = NULL;
     LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
         if (link->state == LINK_READY && is_candidate(link) &&
-            (best == NULL ||
-             client_conn_outstanding(link->conn) < client_conn_outstanding(best->conn))) {
+            (best == NULL || is_better(link, best))) {
             best = link;
         }
     }
@@ -349,7 +372,7 @@ void links_tick(struct cluster *c, int64_t now_ms)
 
 int64_t links_next_deadline(const struct cluster *c)
 {
-    int64_t due = INT64_MAX;
+    int64_t due = c->survey_wake_ms;
     LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (link->state == LINK_CONNECTING) {
             due = MIN(due, link->deadline_ms);

@@ -312,11 +312,10 @@ static void format_poll_error(const struct once *o, const struct options *option
     char *none = TEXT_FORMAT(
         "no response from any broker at %s; a slow network or login needs a longer --timeout",
         options->target.bootstrap);
-    snprintf(
-        why, ONCE_ERROR_BYTES, "gave up after %g s: %s%s", (double)options->timeout_ms / 1000.0,
-        TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error),
-        options->check ? ". If the nodes cannot start, their logs say why; " LOST_METADATA_ADVICE
-                       : "");
+    snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s%s",
+             (double)options->timeout_ms / 1000.0,
+             TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error),
+             options->check ? ". " NO_NODE_ADVICE : "");
 }
 
 /* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it

@@ -55,6 +55,7 @@ struct admin_client {
     struct connection_options *connection;
     uint32_t max_response_bytes;
     bool read_only;
+    bool is_for_one_node;
     bool has_lost_connection;
     bool has_received_frame;
     uv_timer_t queue_timer;
@@ -202,6 +203,7 @@ static enum err new_cluster(struct admin_client *a, const char *bootstrap, struc
     struct cluster_options options = cluster_options_default();
     /* Any other list starts with the broker that the client is meant for. */
     options.preferred = a->bootstrap == NULL || bootstrap == a->bootstrap ? &preferred : NULL;
+    options.prefers_newest_metadata = !a->is_for_one_node;
     options.client_id = "barnabas";
     options.check_response = check_response;
     options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";
@@ -209,12 +211,13 @@ static enum err new_cluster(struct admin_client *a, const char *bootstrap, struc
     return cluster_new(bootstrap, &options, &transport, a, out, text);
 }
 
-enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
-                          struct connection_options *connection, struct admin_client **out,
-                          struct err_text *text)
+static enum err new_client(struct uv_loop_s *loop, const char *bootstrap, bool is_for_one_node,
+                           struct connection_options *connection, struct admin_client **out,
+                           struct err_text *text)
 {
     struct admin_client *a = mem_zalloc(sizeof *a);
     a->connection = connection;
+    a->is_for_one_node = is_for_one_node;
     enum err e = new_cluster(a, bootstrap, &a->cluster, text);
     if (e != ERR_NONE) {
         mem_free(a);
@@ -238,6 +241,13 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     return ERR_NONE;
 }
 
+enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
+                          struct connection_options *connection, struct admin_client **out,
+                          struct err_text *text)
+{
+    return new_client(loop, bootstrap, false, connection, out, text);
+}
+
 struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
                                                   struct connection_options *connection,
                                                   const char *host, int32_t port)
@@ -246,7 +256,7 @@ struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
     struct admin_client *created = NULL;
     const char *address =
         arena_printf(&scratch, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, (int)port);
-    return admin_client_new(loop, address, connection, &created, NULL) == ERR_NONE ? created : NULL;
+    return new_client(loop, address, true, connection, &created, NULL) == ERR_NONE ? created : NULL;
 }
 
 struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
@@ -591,6 +601,17 @@ bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
 {
     return cluster_conn(a->cluster, broker) != NULL;
+}
+
+enum err admin_client_connect_error(const struct admin_client *a, int32_t broker,
+                                    struct err_text *text)
+{
+    return cluster_connect_error(a->cluster, broker, text);
+}
+
+int64_t admin_client_newest_metadata_offset(const struct admin_client *a)
+{
+    return cluster_newest_metadata_offset(a->cluster);
 }
 
 bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text)

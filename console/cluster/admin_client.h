@@ -13,7 +13,8 @@ struct connection_options;
 enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
                           struct connection_options *connection, struct admin_client **out,
                           struct err_text *text);
-/* Creates a client that starts at one address. Returns NULL if the address is invalid. */
+/* Creates a client that starts at one address, even if that node has old metadata. Returns NULL if
+ * the address is invalid. */
 struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
                                                   struct connection_options *connection,
                                                   const char *host, int32_t port);
@@ -53,6 +54,10 @@ bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active
 const char *admin_client_cluster_id(const struct admin_client *a);
 /* Returns true if a connection to `broker` is ready. */
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker);
+/* See cluster_connect_error() and cluster_newest_metadata_offset(). */
+enum err admin_client_connect_error(const struct admin_client *a, int32_t broker,
+                                    struct err_text *text);
+int64_t admin_client_newest_metadata_offset(const struct admin_client *a);
 /* Returns true if a peer or the network has ever closed or refused one of its connections. */
 bool admin_client_has_lost_connection(const struct admin_client *a);
 /* Returns true if no address is reachable. `text` then lists each address with its error. */

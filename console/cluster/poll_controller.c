@@ -186,10 +186,26 @@ void poll_request_from_controller(struct poll *p)
 void poll_detect_quorum_loss(struct poll *p)
 {
     struct model_quorum *q = &p->draft->quorum;
-    if (q->unanswered_ms != 0 && clock_ms() - q->unanswered_ms >= POLL_QUORUM_LOST_MS) {
-        q->lost = true;
-        q->leader = MODEL_NO_BROKER;
-        p->draft->parts[MODEL_QUORUM].state = MODEL_FAILED;
-        p->draft->parts[MODEL_QUORUM].error = "DescribeQuorum: no active controller is responding";
+    struct model_part *part = &p->draft->parts[MODEL_QUORUM];
+    int32_t active;
+    if (q->unanswered_ms == 0 || clock_ms() - q->unanswered_ms < POLL_QUORUM_LOST_MS) {
+        return;
     }
+    part->state = MODEL_FAILED;
+    /* A surviving voter can keep naming a dead leader (KIP-996), but the console cannot tell that
+     * from a leader that only the console fails to reach. */
+    if (admin_client_uses_controllers(p->client, &active) && active >= 0 &&
+        !admin_client_is_connected(p->client, active)) {
+        struct err_text why;
+        bool has_failed = admin_client_connect_error(p->client, active, &why) != ERR_NONE;
+        q->unanswered_ms = 0;
+        part->error =
+            arena_printf(&p->draft->arena,
+                         "the console cannot connect to controller %d, the last known leader: %s",
+                         (int)active, has_failed ? why.text : "no response");
+        return;
+    }
+    q->lost = true;
+    q->leader = MODEL_NO_BROKER;
+    part->error = "DescribeQuorum: no active controller is responding";
 }

@@ -6,6 +6,7 @@
  * broker is missing from the metadata, so it is asked for its log directories at its last address:
  * a full disk is a common reason for being fenced. Polls can fall into step with a broker's pauses
  * and miss them all, so a broker that does not report its pauses is also probed between polls.
+ * Each response also has the broker's metadata offset, which shows whether its metadata is old.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 
 #include "common/base/version.h"
@@ -39,8 +40,14 @@ struct probe {
     int64_t watched_until_ms; /* Until then, the broker is probed at every tick. */
     int skipped_ticks;
     int64_t timed_out_ms; /* When the last probe timed out, or 0 if it got a response. */
+    /* A metadata offset that the cluster had at expected_ms. That time is 0 once the broker has it.
+     */
+    int64_t expected_offset;
+    int64_t expected_ms;
+    int64_t expected_age_ms; /* The age of that offset when the latest request was sent. */
     struct api_versions_request versions;
     struct admin_client *fenced_client; /* NULL unless the broker is fenced. */
+    bool awaits_fenced;                 /* That client has an ApiVersions request in flight. */
     int64_t dirs_sent_ms;
     struct describe_log_dirs_request dirs;
 };
@@ -59,7 +66,49 @@ static struct probe *find_probe(const struct poll *p, int32_t broker)
     return LIST_FIND(probe, &p->probes, struct probe, link, probe->broker == broker);
 }
 
+static struct probe *get_probe(struct poll *p, int32_t broker)
+{
+    struct probe *probe = find_probe(p, broker);
+    if (probe == NULL) {
+        probe = MEM_NEW(struct probe, .poll = p, .broker = broker);
+        list_push(&p->probes, &probe->link);
+    }
+    return probe;
+}
+
 static void send_versions(struct probe *probe, enum probe_kind kind);
+
+/* Only an offset that was known before the request is expected, so neither a slow response nor a
+ * busy metadata log looks like lag. */
+static void expect_newest_metadata(struct probe *probe)
+{
+    const struct model *m = probe->poll->draft;
+    int64_t newest = admin_client_newest_metadata_offset(probe->poll->client);
+    if (m->parts[MODEL_QUORUM].state == MODEL_READ && model_known(m->quorum.high_watermark)) {
+        newest = MAX(newest, m->quorum.high_watermark - 1);
+    }
+    int64_t now_ms = (int64_t)uv_now(probe->poll->loop);
+    if (probe->expected_ms == 0 || newest < probe->expected_offset) {
+        probe->expected_offset = newest;
+        probe->expected_ms = now_ms;
+    }
+    probe->expected_age_ms = MAX(now_ms - probe->expected_ms, 1);
+}
+
+static void measure_metadata_lag(struct probe *probe, struct model_broker *b,
+                                 const struct api_versions_response *r)
+{
+    struct poll *p = probe->poll;
+    struct broker_status *s = broker_status_set(p->draft, b);
+    bool is_behind = r != NULL && r->finalized_features_epoch > 0 &&
+                     r->finalized_features_epoch < probe->expected_offset;
+    if (is_behind && s->metadata_lag_ms == 0) {
+        /* This broker may have supplied the snapshot, and it will report no change. */
+        p->statistics.changed_parts |= 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS;
+    }
+    s->metadata_lag_ms = is_behind ? probe->expected_age_ms : 0;
+    probe->expected_ms = is_behind ? probe->expected_ms : 0;
+}
 
 static void measure_pause(struct probe *probe, struct model_broker *b, int64_t elapsed_us)
 {
@@ -91,6 +140,9 @@ static void on_versions(void *ctx, const struct client_result *result)
     int64_t elapsed_us = (int64_t)((elapsed_ns > idle_ns + BUSY_NS ? idle_ns : elapsed_ns) / 1000);
     bool has_responded = result->error == ERR_NONE;
     probe->sent_ms = 0;
+    if (b != NULL) {
+        measure_metadata_lag(probe, b, result->response);
+    }
     /* The timeout of any request closes the connection, and so fails the probe behind it. */
     if (b == NULL || (!has_responded && elapsed_us < PAUSE_LONG_MS * 1000)) {
         return;
@@ -110,15 +162,22 @@ static void on_versions(void *ctx, const struct client_result *result)
     }
 }
 
-static void send_versions(struct probe *probe, enum probe_kind kind)
+static struct client_request
+prepare_versions(struct probe *probe, void (*done)(void *ctx, const struct client_result *result))
 {
-    struct poll *p = probe->poll;
+    expect_newest_metadata(probe);
     wire_defaults(&wire_api_versions_request, &probe->versions);
     /* A broker remembers the name that the latest request on a connection gave. */
     probe->versions.client_software_name = wire_str("barnabas");
     probe->versions.client_software_version = wire_str(version_release());
-    struct client_request r =
-        client_request_of(WIRE_API_VERSIONS, &probe->versions, p->request_ms, on_versions, probe);
+    return client_request_of(WIRE_API_VERSIONS, &probe->versions, probe->poll->request_ms, done,
+                             probe);
+}
+
+static void send_versions(struct probe *probe, enum probe_kind kind)
+{
+    struct poll *p = probe->poll;
+    struct client_request r = prepare_versions(probe, on_versions);
     probe->kind = kind;
     probe->skipped_ticks = 0;
     probe->sent_ms = clock_ms();
@@ -140,27 +199,74 @@ static void on_dirs(void *ctx, const struct client_result *result)
     }
 }
 
-/* Each request has a new client, which cannot have learned of other brokers to send it to. */
+static void set_contact(struct model *draft, struct model_broker *b, enum err error,
+                        const char *why)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    s->contact = error == ERR_REFUSED                              ? CONTACT_REFUSED
+                 : error == ERR_ACCESS || error == ERR_UNSUPPORTED ? CONTACT_DENIED
+                 : error == ERR_NONE && b->fenced                  ? CONTACT_WHILE_FENCED
+                                                                   : CONTACT_UNKNOWN;
+    s->connect_error = error == ERR_NONE ? NULL : arena_strdup(&draft->arena, why);
+}
+
+static void on_fenced_versions(void *ctx, const struct client_result *result)
+{
+    struct probe *probe = ctx;
+    struct model_broker *b = model_find_broker(probe->poll->draft, probe->broker);
+    probe->awaits_fenced = false;
+    if (b != NULL && b->fenced) {
+        set_contact(probe->poll->draft, b, result->error, result->error_message);
+        measure_metadata_lag(probe, b, result->response);
+    }
+}
+
+/* A replacement with another id may have taken the address of a fenced broker. */
+static bool has_own_address(const struct model *m, const struct model_broker *b)
+{
+    return b->host != NULL && !ARRAY_ANY(other, m->brokers, m->broker_count,
+                                         other->alive && other->port == b->port &&
+                                             strcmp(text_or(other->host, ""), b->host) == 0);
+}
+
+/* The client never learns of other brokers, and is replaced in case the address has changed. */
 static void probe_fenced(struct probe *probe, const struct model_broker *b)
 {
     struct poll *p = probe->poll;
-    bool is_due = b->fenced && b->host != NULL && poll_part_in_scope(p, MODEL_LOG_DIRS) &&
-                  clock_ms() - probe->dirs_sent_ms >= FENCED_EVERY_MS;
-    if (probe->fenced_client != NULL && (is_due || !b->fenced)) {
-        admin_client_free(probe->fenced_client);
-        probe->fenced_client = NULL;
+    bool is_wanted = b->fenced && has_own_address(p->draft, b);
+    bool is_due = is_wanted && clock_ms() - probe->dirs_sent_ms >= FENCED_EVERY_MS;
+    if (probe->fenced_client != NULL && (is_due || !is_wanted)) {
+        RELEASE_AND_NULL(admin_client_free, probe->fenced_client);
+        if (probe->awaits_fenced || !is_wanted) {
+            on_fenced_versions(probe, &(struct client_result){.error = ERR_TIMEOUT,
+                                                              .error_message = "no response"});
+        }
     }
-    if (!is_due) {
+    if (is_due) {
+        probe->dirs_sent_ms = clock_ms();
+        probe->fenced_client = admin_client_new_at(p->client, b->host, b->port);
+    }
+    if (probe->fenced_client == NULL || probe->awaits_fenced) {
         return;
     }
-    probe->dirs_sent_ms = clock_ms();
-    probe->fenced_client = admin_client_new_at(p->client, b->host, b->port);
-    if (probe->fenced_client != NULL) {
+    if (is_due || broker_status_of(b)->contact == CONTACT_WHILE_FENCED) {
+        struct client_request r = prepare_versions(probe, on_fenced_versions);
+        probe->awaits_fenced = true;
+        admin_client_send(probe->fenced_client, cluster_any(), &r);
+    }
+    if (is_due && poll_part_in_scope(p, MODEL_LOG_DIRS)) {
         wire_defaults(&wire_describe_log_dirs_request, &probe->dirs);
         probe->dirs.topics.count = -1; /* A null array requests all entries. */
         struct client_request r =
             client_request_of(WIRE_DESCRIBE_LOG_DIRS, &probe->dirs, p->request_ms, on_dirs, probe);
         admin_client_send(probe->fenced_client, cluster_any(), &r);
+    }
+}
+
+void poll_probe_fenced_brokers(struct poll *p)
+{
+    FOR_EACH(b, p->draft->brokers, p->on_demand ? 0 : p->draft->broker_count) {
+        probe_fenced(get_probe(p, b->id), b);
     }
 }
 
@@ -230,12 +336,7 @@ void poll_send_probes(struct poll *p)
     }
     for (int i = 0; !p->on_demand && i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
-        struct probe *probe = find_probe(p, b->id);
-        if (probe == NULL) {
-            probe = MEM_NEW(struct probe, .poll = p, .broker = b->id);
-            list_push(&p->probes, &probe->link);
-        }
-        probe_fenced(probe, b);
+        struct probe *probe = get_probe(p, b->id);
         if (probe->sent_ms != 0) {
             probe->kind = PROBE_OF_POLL;
         } else if (b->alive && admin_client_is_connected(p->client, b->id)) {
@@ -250,6 +351,17 @@ void poll_note_overdue_requests(struct poll *p)
         int64_t sent_ms = oldest_request_ms(p, b->id);
         broker_status_set(p->draft, b)->waiting_ms =
             sent_ms == 0 ? 0 : MAX(clock_ms() - sent_ms, 1);
+    }
+}
+
+void poll_note_connect_errors(struct poll *p)
+{
+    FOR_EACH_MUTABLE(b, p->draft->brokers, p->draft->broker_count) {
+        if (b->alive) {
+            struct err_text why;
+            enum err error = admin_client_connect_error(p->client, b->id, &why);
+            set_contact(p->draft, b, error, why.text);
+        }
     }
 }
 

@@ -123,6 +123,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         begin_leaders(p);
         break;
     case STAGE_FOLLOWERS:
+        poll_probe_fenced_brokers(p);
         poll_request_log_ends(p, false);
         poll_request_groups(p);
         poll_request_tiering(p);

@@ -251,6 +251,7 @@ static void publish(struct poll *p)
 {
     report_overdue_calls(p);
     poll_note_overdue_requests(p);
+    poll_note_connect_errors(p);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if (p->part_errors[i] != NULL) {
             p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
@@ -579,6 +580,16 @@ static void apply_response(struct call *c, const void *response)
     c->handler(c, response);
 }
 
+/* A failed TLS handshake or login has the same error codes as a request that is not supported. */
+static void note_reachability(const struct call *c, const struct client_result *result)
+{
+    struct err_text why;
+    bool cannot_connect = result->not_sent &&
+                          admin_client_connect_error(c->poll->client, c->broker, &why) != ERR_NONE;
+    apply_reachability(c->poll->draft, c->broker, cannot_connect ? ERR_UNREACHABLE : result->error,
+                       clock_ms());
+}
+
 static void transmit_call(struct call *c);
 
 static void on_response(void *ctx, const struct client_result *received)
@@ -594,15 +605,10 @@ static void on_response(void *ctx, const struct client_result *received)
     bool is_awaited = c->awaited && poll_call_is_current(c);
     bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
-    apply_reachability(p->draft, c->broker, result->error, clock_ms());
-    /* A surviving voter can keep naming the dead leader, since it cannot start an epoch (KIP-996).
-     */
-    bool leader_is_down =
-        result->error == ERR_REFUSED && admin_client_uses_controllers(p->client, &active);
+    note_reachability(c, result);
     /* A request that never reached a broker, or a malformed response, is no sign of a lost quorum.
      */
     if (c->part == MODEL_QUORUM && c->sent_ms == p->draft->quorum.unanswered_ms &&
-        !leader_is_down &&
         (result->not_sent || result->error == ERR_UNSUPPORTED || result->error == ERR_CORRUPT)) {
         p->draft->quorum.unanswered_ms = 0;
     }

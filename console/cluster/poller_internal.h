@@ -223,6 +223,8 @@ void poll_request_broker_configs(struct poll *p, int32_t broker,
 /* See poll_probes.c. */
 void poll_send_probes(struct poll *p);
 void poll_note_overdue_requests(struct poll *p);
+void poll_note_connect_errors(struct poll *p);
+void poll_probe_fenced_brokers(struct poll *p);
 void poll_free_probes(struct poll *p);
 /* See poll_refusals.c. These choose the client and may replace the request; decide whether to send
  * it again; and turn a refusal into ERR_UNSUPPORTED or a response with an authorization error. */

@@ -21,6 +21,7 @@ enum {
     EXPIRY_MS = 30000,
     /* A broker that is frozen while the console connects looks unresponsive at first. */
     CONNECT_GRACE_MS = 3000,
+    OLD_METADATA_MS = 10000,
 
     FULL_DIVISOR = 50,
     FULL_BYTES = 256 << 20
@@ -211,6 +212,35 @@ bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind)
            (s->slowness[kind].is_reported || (kind == SLOW_RESPONSES && s->paused_ms > 0));
 }
 
+bool broker_is_fenced_but_running(const struct model_broker *b)
+{
+    enum broker_contact contact = broker_status_of(b)->contact;
+    return b->fenced && (contact == CONTACT_WHILE_FENCED || contact == CONTACT_DENIED);
+}
+
+bool broker_has_old_metadata(const struct model_broker *b)
+{
+    int64_t lag_ms = broker_status_of(b)->metadata_lag_ms;
+    return b->alive ? lag_ms >= OLD_METADATA_MS : lag_ms > 0 && broker_is_fenced_but_running(b);
+}
+
+const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX])
+{
+    const struct broker_status *s = broker_status_of(b);
+    if (b->alive && s->contact == CONTACT_DENIED) {
+        return text_format(out, "not accessible to this console (%s)",
+                           text_or(s->connect_error, ""));
+    }
+    return b->alive ? "not responding" : broker_state_label(b);
+}
+
+bool broker_may_hide_controller(const struct model *m)
+{
+    return ARRAY_ANY(b, m->brokers, m->broker_count,
+                     b->alive && b->unresponsive_since_ms != 0 &&
+                         broker_status_of(b)->contact != CONTACT_REFUSED);
+}
+
 bool broker_is_suspect(const struct model *m, const struct model_broker *b)
 {
     bool is_new = m->taken_ms - m->first_ms < 2 * MAX_LEVEL_MS;
@@ -234,6 +264,7 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
     }
     /* A follower that fetches rarely is caught up for a moment after each fetch. */
     return s->waiting_ms > 0 || broker_pauses_are_suspicious(m, b) ||
+           (s->metadata_lag_ms > 0 && !broker_has_old_metadata(b)) ||
            (s->behind_ms != 0 && m->taken_ms - s->behind_ms < REPORT_LEVEL_MS);
 }
 
@@ -277,5 +308,7 @@ char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX])
 const char *broker_state_label(const struct model_broker *b)
 {
     /* A broker that was fenced for its full disk may still be running. */
-    return b->alive || (b->fenced && broker_full_dir(b) != NULL) ? model_broker_state(b) : "down";
+    return b->alive || broker_is_fenced_but_running(b) || (b->fenced && broker_full_dir(b) != NULL)
+               ? model_broker_state(b)
+               : "down";
 }

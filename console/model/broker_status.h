@@ -36,6 +36,14 @@ struct slowness {
     int64_t measured_ms;
 };
 
+/* What the console's last attempt to connect says about a broker that is fenced or unresponsive. */
+enum broker_contact {
+    CONTACT_UNKNOWN,
+    CONTACT_REFUSED,     /* Nothing listens at its address. */
+    CONTACT_DENIED,      /* The TLS handshake or the login failed, so a process is running. */
+    CONTACT_WHILE_FENCED /* It responded. */
+};
+
 struct broker_counters;
 
 enum { BROKER_MAX_CLOCKS = 8 };
@@ -50,6 +58,10 @@ struct broker_status {
     /* The settings that take effect at the next restart, separated by ", ". NULL if unknown. */
     const char *restart_settings;
     int64_t restart_count;
+    enum broker_contact contact;
+    const char *connect_error; /* Why the console has no connection to the broker, or NULL. */
+    /* For how long the broker has been seen without a committed metadata record, or 0. */
+    int64_t metadata_lag_ms;
     /* Rates and latencies cover the last window_ms. A latency is MODEL_NONE if nothing happened. */
     int64_t window_ms;
     int64_t bytes_per_s[TRAFFIC_KINDS];
@@ -123,6 +135,13 @@ void broker_add_sync_time(struct model *draft, struct model_broker *b, const cha
 void broker_status_update(struct model *draft, const struct model *previous);
 
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind);
+bool broker_is_fenced_but_running(const struct model_broker *b);
+/* Returns true if the broker lacks metadata for longer than propagation explains. */
+bool broker_has_old_metadata(const struct model_broker *b);
+/* Completes "broker 3 is ..." for a broker that is not alive or does not respond. */
+const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX]);
+/* Returns true if a broker that the console cannot reach may still have a controller. */
+bool broker_may_hide_controller(const struct model *m);
 /* Returns true if a few more polls would show whether the broker is slow. */
 bool broker_needs_samples(const struct model *m, const struct model_broker *b);
 /* Returns true if the broker has answered slowly, and has been observed too briefly for a verdict.

@@ -20,6 +20,8 @@ enum { CURRENT_DISK_MS = 10000 };
 enum fault {
     DOWN_AND_FULL,
     DOWN,
+    FENCED,
+    INACCESSIBLE,
     UNRESPONSIVE,
     DIR_FAILED,
     DISK_HUNG,
@@ -45,6 +47,11 @@ static const struct {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
                        "free space on the disk, then start the broker if it has stopped"},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
+    [FENCED] = {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
+                "check the broker's log, and its network path to the controllers"},
+    [INACCESSIBLE] = {MODEL_REASON_UNRESPONSIVE, "is not accessible to this console",
+                      "are not accessible to this console",
+                      "check the certificate and the security settings of the broker's listener"},
     [UNRESPONSIVE] = {MODEL_REASON_UNRESPONSIVE, "is not responding", "are not responding",
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
@@ -94,22 +101,26 @@ static enum fault fault_of(const struct model_broker *b)
         return NO_FAULT;
     }
     if (!b->alive) {
-        return broker_full_dir(b) != NULL ? DOWN_AND_FULL : DOWN;
+        return broker_full_dir(b) != NULL        ? DOWN_AND_FULL
+               : broker_is_fenced_but_running(b) ? FENCED
+                                                 : DOWN;
     }
-    return b->unresponsive_since_ms != 0                  ? UNRESPONSIVE
-           : find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
-           : broker_status_of(b)->hung_dir != NULL        ? DISK_HUNG
-           : broker_full_dir(b) != NULL                   ? DISK_FULL
-           : broker_status_of(b)->paused_ms > 0           ? PAUSED
-           : broker_is_slow(b, SLOW_RESPONSES)            ? SLOW
-           : broker_is_slow(b, SLOW_DISK)                 ? DISK_SLOW
-           : find_dir(b, MODEL_REASON_DIR_FULL) != NULL   ? DISK_LOW
-           : b->out_of_sync > b->leaderless               ? LAGGING
-           : b->leaderless > 0                            ? LEADERLESS
-           : broker_is_slow(b, SLOW_FOLLOWER)             ? SLOW_IN_ISR
-           : !b->idle                                     ? NO_FAULT
-           : b->replicas > 0                              ? EVACUATED
-                                                          : EMPTY;
+    if (b->unresponsive_since_ms != 0) {
+        return broker_status_of(b)->contact == CONTACT_DENIED ? INACCESSIBLE : UNRESPONSIVE;
+    }
+    return find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
+           : broker_status_of(b)->hung_dir != NULL      ? DISK_HUNG
+           : broker_full_dir(b) != NULL                 ? DISK_FULL
+           : broker_status_of(b)->paused_ms > 0         ? PAUSED
+           : broker_is_slow(b, SLOW_RESPONSES)          ? SLOW
+           : broker_is_slow(b, SLOW_DISK)               ? DISK_SLOW
+           : find_dir(b, MODEL_REASON_DIR_FULL) != NULL ? DISK_LOW
+           : b->out_of_sync > b->leaderless             ? LAGGING
+           : b->leaderless > 0                          ? LEADERLESS
+           : broker_is_slow(b, SLOW_FOLLOWER)           ? SLOW_IN_ISR
+           : !b->idle                                   ? NO_FAULT
+           : b->replicas > 0                            ? EVACUATED
+                                                        : EMPTY;
 }
 
 static void attribute_partition(struct diagnosis *d, const struct model_partition *p)
@@ -278,6 +289,8 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         }
     } else if (fault == LAGGING || fault == SLOW_IN_ISR) {
         links_explain_lag(m, b->id, c);
+    } else if (fault == FENCED) {
+        (void)explain_other_history(m, c);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
     } else if (c->reason == MODEL_REASON_SLOW_BROKER) {
@@ -285,6 +298,14 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                  (int)b->id);
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster balance-bytes");
+    }
+}
+
+static void add_connect_error(const struct model_broker *b, enum fault fault, struct model_cause *c)
+{
+    const char *error = broker_status_of(b)->connect_error;
+    if (error != NULL && fault >= FENCED && fault <= UNRESPONSIVE) {
+        text_add(c->symptoms, "%sthe console cannot connect (%s)", separator(c->symptoms), error);
     }
 }
 
@@ -329,6 +350,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
         struct model_voters n = model_count_voters(d->m);
         text_add(c->symptoms, "%s%d of %d voters up", separator(c->symptoms), n.active, n.all);
     }
+    add_connect_error(worst, fault, c);
 }
 
 static void add_broker_causes(struct diagnosis *d)
@@ -361,10 +383,17 @@ static void add_quorum_cause(struct diagnosis *d)
                   "start or reconnect a majority of the controllers; if their disks are lost, see "
                   "\"Recovering from a lost quorum\" in operations.md; " LOST_METADATA_ADVICE);
     text_add(c->what, "no controller");
+    bool is_uncertain = broker_may_hide_controller(d->m);
     if (n.unreachable > 0) {
         text_add(c->symptoms, "%d of %d voters unreachable, ", n.unreachable, n.all);
     }
-    text_add(c->symptoms, "the metadata quorum is lost");
+    if (is_uncertain) {
+        text_add(c->symptoms, "the brokers that respond have none, but the others may");
+        text_format(c->remedy, "check the network, and repeat this check on a controller's host; "
+                               "start the controllers that have stopped");
+    } else {
+        text_add(c->symptoms, "the metadata quorum is lost");
+    }
     (void)explain_other_history(d->m, c);
 }
 
@@ -407,6 +436,7 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
     switch ((int)r->id) {
     case MODEL_REASON_VOTER_UNRESPONSIVE:
         return count_lost_voters(m, DOWN_AND_FULL) + count_lost_voters(m, DOWN) +
+                   count_lost_voters(m, FENCED) + count_lost_voters(m, INACCESSIBLE) +
                    count_lost_voters(m, UNRESPONSIVE) ==
                r->count;
     case MODEL_REASON_UNREAD:

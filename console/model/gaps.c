@@ -1,5 +1,6 @@
 #include "console/model/gaps.h"
 
+#include "console/model/broker_status.h"
 #include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
@@ -41,7 +42,7 @@ static void check_broker(struct search *s, const struct model_broker *b)
                      ((needs & NEEDS_LIVE_BROKERS) != 0 && b->alive);
     if (is_needed && !model_broker_responds(s->m, b->id)) {
         add_gap(s, GAP_INCOMPLETE, "broker %d is %s", (int)b->id,
-                b->alive ? "not responding" : "down");
+                broker_absence_text(b, TEXT_BUFFER));
     } else if ((needs & NEEDS_DAMAGE) != 0 && b->dir_count > 0 && !damage_is_reported_by(b)) {
         add_gap(s, GAP_NOT_CHECKED, "broker %d does not report damage", (int)b->id);
     }
@@ -58,7 +59,8 @@ static void check_leader(struct search *s, const struct model_partition *p, int6
     if (p->leader == MODEL_NO_BROKER) {
         add_gap(s, GAP_INCOMPLETE, "%s-%d has no leader", p->topic->name, (int)p->partition);
     } else if (model_leader_is_unresponsive(s->m, p)) {
-        add_gap(s, GAP_INCOMPLETE, "broker %d is not responding", (int)p->leader);
+        add_gap(s, GAP_INCOMPLETE, "broker %d is %s", (int)p->leader,
+                broker_absence_text(model_find_broker(s->m, p->leader), TEXT_BUFFER));
     } else if (end_offset == MODEL_DENIED) {
         add_gap(s, GAP_NOT_CHECKED, "ACLs hide the offsets of some topics");
     } else if (end_offset == MODEL_UNKNOWN && model_known(p->high_watermark)) {

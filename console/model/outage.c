@@ -1,5 +1,6 @@
 #include "console/model/outage.h"
 
+#include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 #include "console/model/links.h"
 #include "console/model/text_format.h"
@@ -219,6 +220,11 @@ const char *outage_find_doubt(const struct outage *o, const struct model_impact 
             model_broker_responds(o->model, b->id)) {
             return "its log directories, which show whether ACLs hide partitions, cannot be read";
         }
+    }
+    if (ARRAY_ANY(b, o->model->brokers, o->model->broker_count,
+                  b->alive && broker_has_old_metadata(b) &&
+                      !ARRAY_CONTAINS(o->nodes, o->node_count, b->id))) {
+        return "another broker has old metadata, so it would not learn of new leaders";
     }
     struct model_freshness freshness = model_freshness_of(o->model, OUTAGE_PARTS);
     return !freshness.complete   ? freshness.why

@@ -1,5 +1,6 @@
 #include "console/restart/restart_plan.h"
 
+#include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 #include "console/model/outage_report.h"
 
@@ -117,6 +118,13 @@ int restart_plan_count_done(const struct restart_plan *plan)
     return ARRAY_SUM(int, node, plan->nodes, plan->node_count, node->step == RESTART_DONE);
 }
 
+static const char *absence_text(const struct restart_node *node, const struct model *m,
+                                char out[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, node->id);
+    return b == NULL ? "down" : broker_absence_text(b, out);
+}
+
 static bool is_up(const struct restart_node *node, const struct model *m)
 {
     const struct model_voter *v = model_find_voter(m, node->id);
@@ -188,7 +196,9 @@ bool restart_is_refused(const struct restart_plan *plan, const struct restart_no
     struct split_impact split = split_impact(o);
     const char *doubt = outage_find_doubt(&o, &split.temporary);
     if (!is_up(node, m)) {
-        text_add(why, "it is down; start it, or choose the other nodes with --broker");
+        text_add(why,
+                 "it is %s; see `barnabas cluster check`, or choose the other nodes with --broker",
+                 absence_text(node, m, TEXT_BUFFER));
         return true;
     }
     if (doubt != NULL) {
@@ -217,7 +227,8 @@ static void add_cause(const struct model *m, int32_t restarting, char why[TEXT_M
         int32_t id = m->brokers[i].id;
         bool responds = model_broker_responds(m, id);
         if (id != restarting && (!responds || restart_count_lagging(m, id) > 0)) {
-            text_add(why, "; broker %d is %s", (int)id, responds ? "out of sync" : "down");
+            text_add(why, "; broker %d is %s", (int)id,
+                     responds ? "out of sync" : broker_absence_text(&m->brokers[i], TEXT_BUFFER));
             return;
         }
     }
@@ -239,7 +250,8 @@ bool restart_must_wait(const struct restart_plan *plan, const struct restart_nod
     /* Someone else may be restarting that node. */
     FOR_EACH(other, plan->nodes, plan->node_count) {
         if (!is_up(other, m)) {
-            text_add(why, "%s %d is down", restart_node_role(other), (int)other->id);
+            text_add(why, "%s %d is %s", restart_node_role(other), (int)other->id,
+                     absence_text(other, m, TEXT_BUFFER));
             return true;
         }
     }

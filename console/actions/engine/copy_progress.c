@@ -49,10 +49,10 @@ static void check_destinations(struct action *a, const struct action_row *row,
 {
     int32_t id = copy_progress_find_dead_destination(row, m);
     if (id != MODEL_NO_BROKER) {
-        text_format(
-            a->copy.wait_reason,
-            "broker %d is down; start it, or stop this change and run: barnabas change undo %s",
-            (int)id, a->entry_id[0] == '\0' ? "last" : a->entry_id);
+        text_format(a->copy.wait_reason,
+                    "broker %d is down or fenced; bring it back, or stop this change and run: "
+                    "barnabas change undo %s",
+                    (int)id, a->entry_id[0] == '\0' ? "last" : a->entry_id);
     }
 }
 

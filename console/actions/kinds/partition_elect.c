@@ -14,10 +14,9 @@ static void validate(struct action_plan *plan, const struct model *m,
     } else if (model_leader_is_preferred(p)) {
         PLAN_NOTHING_TO_DO(plan, "broker %d is the preferred leader and already leads.", to);
     } else if (!model_broker_is_alive(m, to)) {
-        text_add(
-            notice,
-            "Cannot elect: broker %d is down. Start it, and retry when it has rejoined the ISR.",
-            to);
+        text_add(notice,
+                 "Cannot elect: broker %d is down or fenced. Retry when it has rejoined the ISR.",
+                 to);
     } else if (!p->replicas[0].in_sync) {
         text_add(notice,
                  "Cannot elect: broker %d is not in the ISR. Check its follower lag, and retry "

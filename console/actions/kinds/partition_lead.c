@@ -13,7 +13,7 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
         text_add(notice, "Cannot change the leader: broker %d has no replica of this partition.",
                  id);
     } else if (!model_broker_is_alive(m, spec->broker)) {
-        text_add(notice, "Cannot change the leader: broker %d is down.", id);
+        text_add(notice, "Cannot change the leader: broker %d is down or fenced.", id);
     } else if (!r->in_sync) {
         text_add(notice, "Cannot change the leader: broker %d is not in the ISR.", id);
     } else if (model_is_reassigning(p)) {

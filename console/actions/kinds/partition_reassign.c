@@ -152,7 +152,7 @@ static void validate(struct action_plan *plan, struct action_brokers target, con
             return;
         }
         if (!b->alive && !has_replica(target, p, target.ids[i])) {
-            text_add(notice, "Cannot reassign: broker %d is down.", (int)target.ids[i]);
+            text_add(notice, "Cannot reassign: broker %d is down or fenced.", (int)target.ids[i]);
             return;
         }
         if (leader != NULL && !has_replica(target, p, b->id) &&

@@ -1,3 +1,4 @@
+#include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
@@ -55,8 +56,10 @@ static void header_line(const struct view *v, struct view_head *h)
     char *line = view_head_line(h, lost            ? STYLE_CRITICAL
                                    : none || stale ? STYLE_WARNING
                                                    : STYLE_NORMAL);
+    const char *loss = broker_may_hide_controller(v->model) ? "no controller within reach"
+                                                            : "no controller: quorum lost";
     const char *leader = TEXT_FORMAT("leader %s", TEXT_NUMBER(none ? MODEL_UNKNOWN : q->leader));
-    text_add(line, "%s, epoch %s, high watermark %s", lost ? "no controller: quorum lost" : leader,
+    text_add(line, "%s, epoch %s, high watermark %s", lost ? loss : leader,
              TEXT_NUMBER(q->leader_epoch), TEXT_COUNT(q->high_watermark));
     if (stale) {
         text_add(line, " (read %s ago)", TEXT_AGE(model_age_ms(v->model, read_ms)));

@@ -1,5 +1,6 @@
 #include "console/ui/views/replicas.h"
 
+#include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 #include "console/model/shared_topics.h"
 #include "console/term/column.h"
@@ -21,7 +22,7 @@ static const char *failure_of(const struct model *m, const struct model_replica 
 {
     const struct model_broker *b = model_find_broker(m, r->broker);
     if (b == NULL || !b->alive) {
-        return "down";
+        return b == NULL ? "down" : broker_state_label(b);
     }
     return b->unresponsive_since_ms != 0 ? "unresponsive" : r->offline ? "disk offline" : NULL;
 }

@@ -333,7 +333,7 @@ static void test_groups_appear_under_their_outage(void **state)
     assert_non_null(strstr(causes_of(m), "group group-00 is stalled")); /* The ISR will shrink. */
     m->quorum.lost = true;
     assert_string_equal(causes_of(m),
-                        "no controller: the metadata quorum is lost\n"
+                        "no controller: the brokers that respond have none, but the others may\n"
                         "19 groups are blocked by this outage: group-00, group-02 and 17 more\n"
                         "broker 3 is not responding");
     model_unref(m);
