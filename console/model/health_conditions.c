@@ -1,6 +1,7 @@
 #include "console/model/health_conditions.h"
 
 #include "common/base/disk_account.h"
+#include "console/model/advice.h"
 #include "console/model/backup.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
@@ -234,7 +235,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "cluster_unreachable", .severity = MODEL_HEALTH_CRITICAL,
         .what = "no broker is responding",
         .cause = "the brokers are down, or the console cannot reach them",
-        .advice = "check brokers and network",
+        .advice = "check brokers and network. " NO_NODE_ADVICE,
         .alerts[0] = {.name = "BarnabasClusterDown", .duration = "1m",
             .expr = "max by (job) (up{job=~\"barnabas.*\"}) == 0",
             .summary = "No node of {{ $labels.job }} responds to scrapes.",
@@ -391,8 +392,9 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_METADATA_LAG] = {
         .key = "metadata_lagging", .severity = MODEL_HEALTH_WARNING,
         .what = "brokers outdated",
-        .cause = "a broker serves old leaders and ACLs",
+        .cause = "clients get old metadata there, such as former leaders and ACLs",
         .advice = "check its connection to the active controller",
+        .view = "brokers", .name = "outdated", .of_broker = broker_has_old_metadata,
         .alerts[0] = {.name = "BarnabasMetadataLagging", .duration = "3m",
             .expr = "kafka_server_broker_metadata_metrics_last_applied_record_offset + 1 < on "
                 "(job) group_left max by (job) (kafka_server_raft_metrics_high_watermark offset "

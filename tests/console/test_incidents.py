@@ -121,7 +121,7 @@ def quorum_lost(t):
     listed = t.barnabas('topic', 'list', '--timeout', '20', status=3)
     t.assertNotRegex(listed.stdout, r' ok\b')
     t.assertIn('no controller: leaders and ISRs may be out of date', listed.stderr)
-    t.expect_output(['cluster', 'check'], 2, '^critical +no controller', address=survivor.controller_address)
+    t.expect_output(['cluster', 'check'], 3, '^unknown .*controller . cannot be reached .*refused', address=survivor.controller_address)
     for node in others:
         node.start()
 

@@ -19,7 +19,6 @@ CONTROLLERS = 2  # The EndpointType of DescribeCluster.
 def run(cluster, bootstrap, command):
     done = subprocess.run([BARNABAS, '-b', bootstrap, *command.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=120, env=dict(os.environ, XDG_STATE_HOME=cluster.root))
-    print(command, '->', done.returncode, done.stdout[:1500])
     return done.returncode, done.stdout
 
 
@@ -74,10 +73,10 @@ def test_only_the_stale_broker_is_reachable():
 @pytest.mark.long
 def test_an_unfenced_broker_with_old_metadata_is_a_warning_until_it_catches_up():
     cluster = cut_off_broker_3('broker.session.timeout.ms=600000')
-    run(cluster, cluster.broker(1).address, 'quota set user=alice producer_byte_rate=1000000')
+    run(cluster, cluster.broker(1).address, 'quota set user=alice produce=10MB')
     assert 'alice' in run(cluster, cluster.broker(3).address, 'quota list')[1]
     status, output = run(cluster, cluster.broker(3).address, 'cluster check --sample 60')
-    assert status == 1 and 'broker 3 stale' in output
+    assert status == 1 and 'broker 3 outdated' in output
     cluster.broker(3).host.run('ip', 'rule', 'del', 'ipproto', 'tcp', 'dport', '9093')
     cluster.command('cluster', 'check', '--wait', '--timeout', '100')
 
@@ -90,7 +89,26 @@ def test_a_leader_that_only_the_console_cannot_reach_is_no_lost_quorum():
     cluster.network.isolate(0, [leader])
     for command in ('quorum describe', 'cluster check'):
         status, output = run(cluster, cluster.broker(leader % 3 + 1).controller_address, command)
-        assert status == 3 and 'cannot connect to controller %d' % leader in output and 'lost' not in output
+        assert status == 3 and 'lost' not in output
+        assert f'cannot connect to controller {leader}' in output or f'controller {leader} cannot be reached' in output
+
+
+@pytest.mark.long
+def test_an_election_leaves_no_lag():
+    """The console expects each broker to reach the quorum's high watermark, which also counts control records."""
+    cluster = Cluster(2, controllers=1)
+    controller, broker = cluster.brokers
+    controller.settings += ['process.roles=controller', 'listeners=CONTROLLER://' + controller.controller_address]
+    cluster.start()
+    epoch = broker.console('quorum')['leader_epoch']
+    controller.stop()
+    controller.start()
+
+    def has_caught_up():
+        quorum = broker.console('quorum')
+        versions = broker.connect().call('ApiVersions', 4, ClientSoftwareName='test', ClientSoftwareVersion='1')
+        return quorum['leader_epoch'] not in (None, epoch) and versions['FinalizedFeaturesEpoch'] + 1 == quorum['high_watermark']
+    wait_for('the broker reaches the high watermark', has_caught_up, 30)
 
 
 @pytest.mark.slow
@@ -107,7 +125,8 @@ def test_a_certificate_for_another_host_is_named(tmp_path):
                           'ssl.keystore.type=PEM', f'ssl.keystore.location={tmp_path}/{name}', 'ssl.truststore.type=PEM',
                           f'ssl.truststore.location={tmp_path}/trusted.pem', 'ssl.endpoint.identification.algorithm=']
     cluster.start()
-    command = f'cluster check --sample 0 -X security.protocol=SSL -X ssl.ca.location={tmp_path}/trusted.pem'
+    (tmp_path / 'client').write_text(f'security.protocol=SSL\nssl.ca.location={tmp_path}/trusted.pem\n')
+    command = f'cluster check --sample 0 --command-config {tmp_path}/client'
     for bootstrap in (cluster.broker(1).address, cluster.broker(2).address + ',' + cluster.broker(1).address):
         status, output = wait_for_output(cluster, bootstrap, command, 'broker 2 is not accessible to this console')
         assert status == 1 and 'TLS' in output and 'is down' not in output

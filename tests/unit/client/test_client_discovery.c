@@ -1,6 +1,7 @@
 /* Tests of broker and coordinator discovery, caching and invalidation. */
 #include <string.h>
 
+#include "common/client/cluster_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/find_coordinator.h"
@@ -453,9 +454,41 @@ static void timed_out_lookup_is_retried(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
 
+/* The bootstrap server has the metadata offset 7, b1 has 7, b2 has 9, and b3 is silent. */
+static void test_any_broker_has_the_newest_metadata(void **state)
+{
+    struct cluster_fixture *fx = *state;
+    struct completion first = {0}, second = {0};
+    fx->cluster->options.prefers_newest_metadata = true;
+    fixture_set_brokers(fx, 3);
+    fixture_send(fx, cluster_any(), &first, 5000);
+    fixture_settle(fx);
+    fixture_accept(fx, "a:1");
+    fixture_respond_metadata(fx, "a:1");
+    fixture_accept(fx, "b1:9092");
+    fx->versions.response.finalized_features_epoch = 9;
+    fixture_accept(fx, "b2:9092");
+    assert_true(fixture_is_idle(fx, "b2:9092"));
+    fixture_run_until(fx, fx->now_ms + 300);
+    fixture_respond_describe(fx, "b2:9092", "c");
+    assert_true(first.responded);
+
+    /* A later request compares the brokers again, but does not wait for b3 again. */
+    fixture_run_until(fx, fx->now_ms + 3000);
+    fixture_send(fx, cluster_any(), &second, 5000);
+    fixture_settle(fx);
+    fixture_respond(fx, "b2:9092", WIRE_API_VERSIONS, &fx->versions.response);
+    fx->versions.response.finalized_features_epoch = 12;
+    fixture_respond(fx, "b1:9092", WIRE_API_VERSIONS, &fx->versions.response);
+    fixture_respond_describe(fx, "b1:9092", "c");
+    assert_true(second.responded);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_any_broker_has_the_newest_metadata, fixture_setup,
+                                        fixture_teardown),
         TEST(a_broker_is_found_by_metadata),
         TEST(a_broker_at_a_bootstrap_address_needs_no_second_connection),
         TEST(many_requests_share_one_lookup),

@@ -68,6 +68,17 @@ bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
     return broker != FOLLOWER || !a->follower_is_dead;
 }
 
+enum err admin_client_connect_error(UNUSED const struct admin_client *a, UNUSED int32_t broker,
+                                    UNUSED struct err_text *text)
+{
+    return ERR_NONE;
+}
+
+int64_t admin_client_newest_metadata_offset(UNUSED const struct admin_client *a)
+{
+    return -1;
+}
+
 bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text)
 {
     err_set(text, "%s", "1.2.3.4:9092: connection refused");
