@@ -11,6 +11,7 @@
 #include "broker/os/log_output.h"
 #include "broker/os/os.h"
 #include "broker/reload.h"
+#include "broker/server/self_check.h"
 #include "broker/service.h"
 #include "common/base/hash.h"
 #include "common/base/version.h"
@@ -64,6 +65,14 @@ static void print_banner(const struct broker *broker)
     fflush(stdout);
 }
 
+static struct process_facts inspect_process(void *ctx)
+{
+    const struct program *program = ctx;
+    struct process_facts facts = {.open_files_percent = os_open_files_percent(program->os)};
+    facts.tls_listener = os_tls_first_expiry(program->os, &facts.tls_expires_ms);
+    return facts;
+}
+
 static void on_ready(void *ctx, struct broker *broker)
 {
     struct program *program = ctx;
@@ -75,6 +84,7 @@ static void on_ready(void *ctx, struct broker *broker)
     service_notify_ready(program->service);
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
     broker_record_pauses(broker);
+    self_check_start(broker, inspect_process);
 }
 
 static void print_adoption_steps(const struct options *options, const char *cluster_id)

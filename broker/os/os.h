@@ -57,6 +57,12 @@ void os_stop(struct os *os, int code);
  * Returns ERR_INVALID if it has more lines or does not fit. `text` never quotes the contents. */
 enum err os_read_line(const char *path, char *line, size_t capacity, struct err_text *text);
 
+/* Estimates the percentage of the limit on file descriptors that is in use, in constant time. */
+int os_open_files_percent(const struct os *os);
+/* Returns the TLS listener whose certificate chain expires first and sets `expires_ms` to that Unix
+ * time, or returns NULL. The name is valid until the event loop continues. */
+const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms);
+
 /* Sends a state such as "READY=1" with sd_notify(). Does nothing outside systemd. */
 void os_notify(struct os *os, const char *state);
 /* Sends RELOADING=1, with the timestamp that Type=notify-reload requires. */

@@ -1,4 +1,5 @@
 /* Process-level services: the host name, resource limits, signals and systemd notification. */
+#include <fcntl.h>
 #include <netdb.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
@@ -27,6 +28,17 @@ const char *os_host_name(void)
         freeaddrinfo(found);
     }
     return name;
+}
+
+/* Listing /proc/self/fd would hold the event loop, and needs a free descriptor. The kernel assigns
+ * the lowest free number, so evenly spaced numbers are a good sample. */
+int os_open_files_percent(const struct os *os)
+{
+    int percent = 0;
+    for (int64_t i = 0; os->env.open_files_max > 0 && i < 100; i++) {
+        percent += fcntl((int)(i * os->env.open_files_max / 100), F_GETFD) >= 0;
+    }
+    return percent;
 }
 
 int os_raise_open_files(const struct logger *logger)

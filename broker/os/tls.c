@@ -5,6 +5,7 @@
  * therefore leaves half of the CPUs free, and another listener's handshake does not wait behind it.
  */
 #include "broker/metrics/samples.h"
+#include "broker/os/os.h"
 #include "broker/os/os_internal.h"
 #include "common/net/tls_socks_handshake.h"
 
@@ -90,6 +91,21 @@ void os_tls_add_samples(const struct os *os, struct samples *out)
                         expiry.expires_ms / 1000);
         }
     }
+}
+
+const char *os_tls_first_expiry(const struct os *os, int64_t *expires_ms)
+{
+    const char *listener = NULL;
+    for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
+        struct net_tls_expiry expiry;
+        LOCAL_BYTES(subject);
+        if (net_tls_describe_own(at->tls, &expiry, &subject) &&
+            (listener == NULL || expiry.expires_ms < *expires_ms)) {
+            listener = at->listener;
+            *expires_ms = expiry.expires_ms;
+        }
+    }
+    return listener;
 }
 
 struct os_tls_context *os_tls_find_context(const struct os *os, const char *listener)

@@ -17,6 +17,7 @@
 #include "broker/server/formatted_dirs.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape.h"
+#include "broker/server/self_check.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
@@ -139,6 +140,7 @@ void broker_free(struct broker *broker)
     }
     batch_cache_free(broker->batch_cache);
     api_statistics_stop(&broker->api);
+    self_check_stop(broker);
     api_free_orphans(&broker->api);
     authorizer_free(broker->api.authorizer);
     env_post_cancel(broker->env, &broker->step);

@@ -10,6 +10,7 @@
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/scrape/scrape.h"
+#include "broker/server/self_check.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 
@@ -23,6 +24,7 @@ static void on_jobs_drained(void *ctx)
 static void finish_shutdown(struct broker *broker)
 {
     api_statistics_stop(&broker->api);
+    self_check_stop(broker);
     if (!api_drain(&broker->api, on_jobs_drained) || !clock_check_drain(broker, on_jobs_drained) ||
         !scheduler_drain(broker->env, on_jobs_drained, broker) ||
         !host_limits_stop(broker->sockets.host_limits, on_jobs_drained, broker) ||

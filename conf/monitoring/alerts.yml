@@ -137,7 +137,7 @@ groups:
 
       - alert: BarnabasEventLoopDelayed
         expr: |
-          histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 0.25
+          histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 250 / 1000
         for: 10m
         labels: {severity: warning, condition: broker_slow}
         annotations:
@@ -156,7 +156,7 @@ groups:
 
       - alert: BarnabasSlowFsync
         expr: |
-          histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 0.5
+          histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 500 / 1000
         for: 10m
         labels: {severity: warning, condition: disk_slow}
         annotations:
@@ -227,7 +227,7 @@ groups:
       - alert: BarnabasDiskSpaceLow
         expr: |
           (barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or barnabas_log_dir_free_bytes) /
-          barnabas_log_dir_size_bytes < 0.1
+          barnabas_log_dir_size_bytes < 1 - 90 / 100
         for: 5m
         labels: {severity: warning, condition: disk_space_low}
         annotations:
@@ -370,7 +370,7 @@ groups:
 
       - alert: BarnabasFileDescriptorsLow
         expr: |
-          process_open_fds / process_max_fds > 0.6 and barnabas_ready
+          process_open_fds / process_max_fds > 60 / 100 and barnabas_ready
         for: 10m
         labels: {severity: warning, condition: file_descriptors_low}
         annotations:
@@ -401,7 +401,7 @@ groups:
 
       - alert: BarnabasScrubStalled
         expr: |
-          barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[1h]) == 0
+          barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[60m]) == 0
         for: 15m
         labels: {severity: warning, condition: scrub_stalled}
         annotations:
@@ -483,7 +483,7 @@ groups:
 
       - alert: BarnabasDamageFound
         expr: |
-          increase(barnabas_damage_found_total[1h]) > 0 or increase(barnabas_damage_rebuilt_files_total[1h]) > 0
+          increase(barnabas_damage_found_total[60m]) > 0 or increase(barnabas_damage_rebuilt_files_total[60m]) > 0
         labels: {severity: info, condition: damage_found}
         annotations:
           summary: >-

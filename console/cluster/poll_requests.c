@@ -121,6 +121,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         break;
     case STAGE_LEADERS:
         begin_leaders(p);
+        poll_request_controller_conditions(p);
         break;
     case STAGE_FOLLOWERS:
         poll_probe_fenced_brokers(p);

@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
+#include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/groups.h"
@@ -146,6 +147,31 @@ static void note_voters(struct poll *p, const struct describe_statistics_respons
     }
 }
 
+static void on_conditions(struct call *c, const void *response)
+{
+    const struct describe_statistics_response *r = response;
+    const struct poll *p = c->poll;
+    int64_t expires_before_ms = p->scope.ignore_certificates
+                                    ? 0
+                                    : clock_ms() + connection_options_warning_ms(p->connection);
+    if (r->broker != NULL) {
+        apply_node_conditions(p->draft, c->broker, r, expires_before_ms, clock_ms());
+    }
+}
+
+void poll_request_controller_conditions(struct poll *p)
+{
+    FOR_EACH(id, p->controller_only_ids, p->controller_only_count) {
+        if (poll_part_in_scope(p, MODEL_QUORUM) && !poll_has_overdue_call(p, *id)) {
+            struct call *c =
+                poll_call_new(p, *id, WIRE_DESCRIBE_STATISTICS, MODEL_OFFSETS, on_conditions);
+            ((struct describe_statistics_request *)c->request)->sections = STATISTICS_BROKER;
+            c->optional = true; /* The quorum and the links show a voter that does not respond. */
+            poll_call_send(c, 0);
+        }
+    }
+}
+
 /* Applies one page. A new section of the response is added here and in wanted_sections(). */
 static void apply_sections(struct poll *p, struct statistics_source *s, struct model_broker *b,
                            const struct describe_statistics_response *r, int64_t now_ms)
@@ -196,6 +222,7 @@ static void on_statistics(struct call *c, const void *response)
     note_versions(p, s, r);
     forget_statistics(p->draft, b->id, r->reset_sections);
     apply_sections(p, s, b, r, now_ms);
+    on_conditions(c, r);
     set_cursor(&s->cursor, r->cursor.data, r->cursor.size > 0 ? (size_t)r->cursor.size : 0);
     if (!r->has_more) {
         confirm_statistics(p->draft, b->id, request->sections, now_ms);

@@ -201,6 +201,7 @@ bool poll_group_has_priority(const struct poll *p, const struct model_group *g);
 bool poll_samples_only_named_groups(const struct poll *p);
 /* See poll_statistics.c. poll_statistics_confirm() evaluates the responses of all brokers. */
 void poll_request_statistics(struct poll *p);
+void poll_request_controller_conditions(struct poll *p);
 void poll_statistics_confirm(struct poll *p);
 void poll_statistics_free(struct statistics_poll *s);
 /* Returns true if the brokers have confirmed that a category has not changed since it was read. */

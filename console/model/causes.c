@@ -3,6 +3,7 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
+#include "common/wire/node_conditions.h"
 #include "console/model/advice.h"
 #include "console/model/broker_advice.h"
 #include "console/model/broker_pauses.h"
@@ -472,6 +473,39 @@ static void place_blocked_groups(struct diagnosis *d)
     }
 }
 
+/* Adds one cause for the nodes that report the condition, and returns their number. */
+static int add_reported_cause(struct diagnosis *d, const struct model_reason *r)
+{
+    const struct health_report *first = NULL;
+    int count = 0;
+    FOR_EACH(report, d->m->reports, d->m->report_count) {
+        if (health_report_applies(d->m, report, health_condition_of(r->id))) {
+            first = first == NULL || report->node < first->node ? report : first;
+            count++;
+        }
+    }
+    if (first != NULL) {
+        struct model_cause *c = add_cause(d, r->id, r->severity, r->advice);
+        c->is_reported = true;
+        text_add(c->what, "node %d %s", (int)first->node, node_condition_find(first->key)->text);
+        text_add(c->symptoms, "%s%s", first->detail,
+                 count > 1 ? TEXT_FORMAT(" (and %d more like this)", count - 1) : "");
+    }
+    return count;
+}
+
+/* Removes the reasons that only nodes report, and returns the number of the others. */
+static int add_reported_causes(struct diagnosis *d, struct model_reason *reasons, int count)
+{
+    int kept = 0;
+    FOR_EACH(r, reasons, count) {
+        if (r->count == 0 || add_reported_cause(d, r) < r->count) {
+            reasons[kept++] = *r;
+        }
+    }
+    return kept;
+}
+
 /* Leaves `reserved` entries free, so that many causes of one condition cannot hide another. */
 static void add_each_cause(struct diagnosis *d, const struct model_reason *r, int reserved)
 {
@@ -497,6 +531,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
         }
         add_broker_causes(&d);
     }
+    count = add_reported_causes(&d, reasons, count);
     FOR_EACH(r, reasons, count) {
         const struct health_condition *condition = health_condition_of(r->id);
         if (condition->describe_each != NULL) {

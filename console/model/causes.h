@@ -17,6 +17,7 @@ struct model_cause {
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */
     const char *connector;       /* Like `group`. */
+    bool is_reported;            /* A node reports it, and no view lists its objects. */
 };
 
 /* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their

@@ -14,8 +14,9 @@ enum {
     MODEL_MAX_BACKUP_CAUSES = 4,
     MODEL_MAX_CONNECTOR_CAUSES = 5,
     MODEL_MAX_CAUSES_EACH = 16, /* For any one condition. */
-    /* Every condition can have one cause. Broker faults and further causes share the rest. */
-    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 32
+    /* Every condition can have one cause. Broker faults, reports and further causes share the rest.
+     */
+    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 40
 };
 
 /* Describes the group's worst partition. Returns false if the group has no known problem. */

@@ -162,6 +162,8 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
         enum model_reason_id reason = (enum model_reason_id)id;
         const struct health_condition *c = health_condition_of(reason);
         counts[id] += c->count != NULL ? c->count(m) : 0;
+        counts[id] +=
+            ARRAY_SUM(int64_t, r, m->reports, m->report_count, health_report_applies(m, r, c));
         counts[id] += c->count_of != NULL ? c->count_of(m, reason) : 0;
         for (int i = 0; c->of_topic != NULL && i < m->topic_count; i++) {
             counts[id] += c->of_topic(&m->topics[i]);

@@ -1,6 +1,7 @@
 #include "console/model/health_conditions.h"
 
 #include "common/base/disk_account.h"
+#include "common/wire/node_conditions.h"
 #include "console/model/advice.h"
 #include "console/model/backup.h"
 #include "console/model/broker_status.h"
@@ -16,7 +17,9 @@
 #include "console/model/client_failures.h"
 #include "console/model/transactions.h"
 
-enum { NEARLY_FULL_PERCENT = 90 };
+#define QUOTE(text)    #text
+#define NUMBER(macro)  QUOTE(macro)
+#define MINUTES(macro) QUOTE(macro) "m"
 
 /* Defines the function `name`, which tests whether `condition` holds for `item`. */
 #define DEFINE_TEST(name, type, item, condition)                                                   \
@@ -53,7 +56,7 @@ DEFINE_TEST(has_slow_disk, model_broker, b,
 DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER));
 DEFINE_TEST(is_idle, model_broker, b, b->idle);
 DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
-DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > NEARLY_FULL_PERCENT);
+DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > HEALTH_DISK_PERCENT);
 DEFINE_TEST(has_waiting_copy, model_dir, d, d->account != NULL && d->account->waiting_bytes > 0);
 DEFINE_TEST(is_in_outage, model_group, g, g->in_outage && !g->muted);
 
@@ -221,6 +224,32 @@ static void describe_exceeded_policies(const struct model *m, struct model_cause
                      TEXT_SIZE(usage->set_aside_bytes));
         }
     }
+}
+
+/* A mark on a broker that is down appears as the obstacle of its rebuild. */
+static bool is_forgotten(const struct model *m, const struct model_maintenance *mark)
+{
+    enum { HOUR_MS = 3600000 };
+    return model_broker_is_alive(m, mark->broker) && m->taken_ms - mark->since_ms > HOUR_MS;
+}
+
+static int64_t count_forgotten_marks(const struct model *m)
+{
+    const struct model_healing *h = model_healing_of(m);
+    return ARRAY_SUM(int64_t, mark, h->marks, h->mark_count, is_forgotten(m, mark));
+}
+
+static void describe_forgotten_mark(const struct model *m, struct model_cause *out)
+{
+    const struct model_healing *h = model_healing_of(m);
+    const struct model_maintenance *first =
+        ARRAY_FIND(mark, h->marks, h->mark_count, is_forgotten(m, mark));
+    ASSERT(first != NULL);
+    text_add(out->what, "broker %d has been in maintenance for %s", (int)first->broker,
+             TEXT_AGE(m->taken_ms - first->since_ms));
+    text_add(out->symptoms, "self-healing ignores %s running broker(s)",
+             TEXT_COUNT(count_forgotten_marks(m)));
+    text_add(out->remedy, ": barnabas broker end-maintenance %d", (int)first->broker);
 }
 
 /* clang-format off */
@@ -422,9 +451,10 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "check the CPU, memory and network of the broker",
         .view = "brokers", .name = "slow",
         .of_broker = is_slow, .is_symptom = true,
-        .alerts[0] = {.name = "BarnabasEventLoopDelayed", .duration = "10m",
-            .expr = "histogram_quantile(0.99, "
-                "rate(barnabas_event_loop_delay_seconds_bucket[5m])) > 0.25",
+        .alerts[0] = {.name = "BarnabasEventLoopDelayed",
+            .duration = MINUTES(HEALTH_SLOW_MINUTES),
+            .expr = "histogram_quantile(0.99, rate(barnabas_event_loop_delay_seconds_bucket[5m])) "
+                "> " NUMBER(HEALTH_LOOP_P99_MS) " / 1000",
             .summary = "The event loop of {{ $labels.instance }} is delayed by "
                 "{{ $value | humanizeDuration }}.",
             .runbook = "All requests to the node are delayed. Check the host for CPU limits and "
@@ -446,9 +476,10 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "have [taken over](disks.md#hung-disks) where they could. Check `dmesg`, the "
                 "device or its network, and whether a snapshot tool has frozen the file system. "
                 "No restart is needed afterwards."},
-        .alerts[1] = {.name = "BarnabasSlowFsync", .duration = "10m",
+        .alerts[1] = {.name = "BarnabasSlowFsync",
+            .duration = MINUTES(HEALTH_SLOW_MINUTES),
             .expr = "histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) "
-                "> 0.5",
+                "> " NUMBER(HEALTH_SYNC_P99_MS) " / 1000",
             .summary = "1% of the syncs on {{ $labels.instance }} take over "
                 "{{ $value | humanizeDuration }}.",
             .runbook = "By default, producers wait for these syncs; the console's brokers view "
@@ -549,7 +580,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "certificates", .unfiltered = true,
         .count = count_expiring, .describe = describe_certificates,
         .alerts[0] = {.name = "BarnabasCertificateExpiring", .duration = "5m",
-            .expr = "barnabas_certificate_expiry_timestamp_seconds - time() < 30 * 86400",
+            .expr = "barnabas_certificate_expiry_timestamp_seconds - time() < "
+                NUMBER(HEALTH_CERTIFICATE_DAYS) " * 86400",
             .summary = "A certificate of listener {{ $labels.listener }} on "
                 "{{ $labels.instance }} expires within 30 days.",
             .runbook = "Replace the keystore and run `systemctl reload barnabasd`. Existing "
@@ -565,7 +597,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .alerts[0] = {.name = "BarnabasDiskSpaceLow", .duration = "5m",
             /* Release 0.10.0 has only the free bytes. */
             .expr = "(barnabas_log_dir_free_bytes + barnabas_log_dir_reclaimable_bytes or "
-                "barnabas_log_dir_free_bytes) / barnabas_log_dir_size_bytes < 0.1",
+                "barnabas_log_dir_free_bytes) / barnabas_log_dir_size_bytes "
+                "< 1 - " NUMBER(HEALTH_DISK_PERCENT) " / 100",
             .summary = "{{ $labels.path }} on {{ $labels.instance }} has "
                 "{{ $value | humanizePercentage }} free or reclaimable space.",
             .runbook = "A full directory rejects writes. Find the largest topics with `barnabas "
@@ -782,7 +815,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "a node stops accepting connections well before its limit",
         .advice = "look for a client that leaks connections, or raise LimitNOFILE",
         .alerts[0] = {.name = "BarnabasFileDescriptorsLow", .duration = "10m",
-            .expr = "process_open_fds / process_max_fds > 0.6 and barnabas_ready",
+            .expr = "process_open_fds / process_max_fds > " NUMBER(HEALTH_FILES_PERCENT) " / 100 "
+                "and barnabas_ready",
             .summary = "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its "
                 "file descriptors.",
             .runbook = "The node reserves part of its descriptors for segments, so it stops "
@@ -796,8 +830,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .advice = "restore the object that the node's log names",
         .alerts[0] = {.name = "BarnabasRemoteReadsFailing", .duration = "10m",
             .expr = "increase(kafka_server_brokertopicmetrics_remotefetcherrors_total"
-                "{topic=\"\"}[10m]) "
-                "> 0 unless on (job, instance) "
+                "{topic=\"\"}[" MINUTES(HEALTH_ERROR_MINUTES) "]) > 0 unless on (job, instance) "
                 "max_over_time(barnabas_remote_storage_failing_seconds[15m]) > 0",
             .summary = "{{ $labels.instance }} cannot read some remote segments.",
             .runbook = "An object is probably missing or damaged, and the broker's log names it. "
@@ -810,7 +843,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "a share group's failed records were archived without dead letters",
         .advice = "find the group and the reason in the node's log",
         .alerts[0] = {.name = "BarnabasDeadLettersDropped", .duration = "1m",
-            .expr = "increase(barnabas_share_dead_letters_dropped_total[10m]) > 0",
+            .expr = "increase(barnabas_share_dead_letters_dropped_total["
+                MINUTES(HEALTH_ERROR_MINUTES) "]) > 0",
             .summary = "{{ $labels.instance }} archives a share group's records without writing "
                 "their dead letters.",
             .runbook = "A share group's failed records were archived without [dead "
@@ -823,8 +857,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "damage is found only when a client reads it",
         .advice = "check the disk and the node's log",
         .alerts[0] = {.name = "BarnabasScrubStalled", .duration = "15m",
-            .expr = "barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[1h]) "
-                "== 0",
+            .expr = "barnabas_scrub_running == 1 and "
+                "changes(barnabas_scrub_checked_bytes[" MINUTES(HEALTH_SCRUB_MINUTES) "]) == 0",
             .summary = "The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no "
                 "progress.",
             .runbook = "Damage in this directory is found only when a client reads it. Look for "
@@ -834,7 +868,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .what = "compaction waiting",
         .cause = "partitions keep expired tombstones for a replica that is behind",
         .advice = "start or check the broker that has not compacted, which the node's log names",
-        .alerts[0] = {.name = "BarnabasCompactionWaiting", .duration = "25m",
+        .alerts[0] = {.name = "BarnabasCompactionWaiting",
+            .duration = MINUTES(HEALTH_COMPACTION_MINUTES),
             .expr = "barnabas_compaction_waiting_partitions > 0",
             .summary = "{{ $labels.instance }} keeps expired tombstones in {{ $value }} "
                 "partition(s) for a replica that is behind.",
@@ -1017,13 +1052,28 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "a disk has returned wrong data within the last hour",
         .advice = "check the disk for errors; see: barnabas broker list-dirs",
         .alerts[0] = {.name = "BarnabasDamageFound",
-            .expr = "increase(barnabas_damage_found_total[1h]) > 0 or "
-                "increase(barnabas_damage_rebuilt_files_total[1h]) > 0",
+            .expr = "increase(barnabas_damage_found_total[" MINUTES(HEALTH_DAMAGE_MINUTES) "]) > 0"
+                " or increase(barnabas_damage_rebuilt_files_total[" MINUTES(HEALTH_DAMAGE_MINUTES)
+                "]) > 0",
             .summary = "{{ $labels.instance }} has found damaged data on its disk.",
             .runbook = "The disk returned wrong data. The broker repairs it by itself, and "
                 "`barnabas broker list-dirs` shows how often it has done so. Check `dmesg`, "
                 "`smartctl` and the host's memory. If the count keeps rising, empty the "
                 "directory and replace the disk."}},
+    [MODEL_REASON_PURGE] = {
+        .key = "purge_unfinished", .severity = MODEL_HEALTH_OK,
+        .what = "purges unfinished",
+        .cause = "a broker or the object store may still have records of a purged topic",
+        .advice = "see what they wait for: barnabas topic list-deleted",
+        .no_alert = "No metric counts purges."},
+    [MODEL_REASON_MAINTENANCE] = {
+        .key = "maintenance_forgotten", .severity = MODEL_HEALTH_OK,
+        .what = "brokers in maintenance",
+        .cause = "a running broker was marked over an hour ago, and would not be rebuilt",
+        .advice = "if the work is done, end the maintenance",
+        .view = "self-healing", .unfiltered = true,
+        .count = count_forgotten_marks, .describe = describe_forgotten_mark,
+        .no_alert = "No metric counts the marks."},
     [MODEL_REASON_SET_ASIDE] = {
         .key = "data_set_aside", .severity = MODEL_HEALTH_OK,
         .what = "items set aside",
@@ -1045,4 +1095,16 @@ const struct health_condition *health_condition_of(enum model_reason_id id)
 {
     ASSERT((int)id >= 0 && id < MODEL_REASON_COUNT && table[id].what != NULL);
     return &table[id];
+}
+
+bool health_report_applies(const struct model *m, const struct health_report *report,
+                           const struct health_condition *c)
+{
+    if (strcmp(report->key, c->key) != 0 || node_condition_find(c->key) == NULL ||
+        m->taken_ms - report->read_ms > HEALTH_REPORT_LIFETIME_MS) {
+        return false;
+    }
+    const struct model_broker *b = model_find_broker(m, report->node);
+    return b == NULL ||
+           !((c->of_broker != NULL && c->of_broker(b)) || (c->count != NULL && c->count(m) > 0));
 }

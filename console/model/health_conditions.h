@@ -36,8 +36,9 @@ struct health_condition {
     bool unfiltered;
     const char *name; /* Precedes the view's name in its title, as in "fenced brokers", or NULL. */
 
-    /* The condition holds if it affects any object. Each of these functions may be NULL.
-     * of_partition is not called for a partition that is in sync and has its preferred leader. */
+    /* The condition holds if a node reports its key, or if it affects any object. Each of these
+     * functions may be NULL. of_partition is not called for a partition that is in sync and has its
+     * preferred leader. */
     bool (*of_partition)(const struct model_partition *p);
     bool (*of_topic)(const struct model_topic *t);
     bool (*of_broker)(const struct model_broker *b);
@@ -59,3 +60,17 @@ struct health_condition {
 };
 
 const struct health_condition *health_condition_of(enum model_reason_id id);
+
+/* A condition that a node has detected itself (common/wire/node_conditions.h). */
+struct health_report {
+    int32_t node;
+    const char *key; /* A key that only a later release reports is ignored. */
+    const char *detail;
+    int64_t read_ms;
+};
+
+enum { HEALTH_MAX_REPORTS = 1024, HEALTH_REPORT_LIFETIME_MS = 30000 };
+
+/* Returns true if `report` is a current one of `c`, and adds to what the row's functions find. */
+bool health_report_applies(const struct model *m, const struct health_report *report,
+                           const struct health_condition *c);

@@ -166,6 +166,8 @@ enum model_reason_id {
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
     MODEL_REASON_DAMAGE_FOUND,
+    MODEL_REASON_PURGE,
+    MODEL_REASON_MAINTENANCE,
     MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT
@@ -643,6 +645,8 @@ struct model {
     int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
     struct model_restore *restores; /* Sorted by topic; see backup.h. */
     int restore_count;
+    struct health_report *reports; /* See health_conditions.h. */
+    int report_count;
     struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */
     struct model_healing *healing; /* May be NULL; see healing.h. */
     bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */

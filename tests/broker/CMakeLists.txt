@@ -59,6 +59,7 @@ unit_test(test_produce SOURCES test_produce.c single_broker_fixture.c USES serve
 unit_test(test_scrape SOURCES test_scrape.c single_broker_fixture.c USES server simenv)
 unit_test(test_tiered_statistics SOURCES test_tiered_statistics.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_describe_backup SOURCES test_describe_backup.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_self_check SOURCES test_self_check.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_statistics SOURCES test_statistics.c consumer_group_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_crash_recovery SOURCES test_crash_recovery.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_trusted_clock SOURCES test_trusted_clock.c USES env base)

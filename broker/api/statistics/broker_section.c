@@ -122,6 +122,21 @@ static void fill_pauses(struct request *request, struct describe_statistics_resp
     }
 }
 
+static void fill_conditions(struct request *request,
+                            struct describe_statistics_response_broker *out)
+{
+    const struct condition_state *states = request->api->statistics.conditions;
+    for (int id = 0; states != NULL && id < NODE_CONDITION_COUNT; id++) {
+        if (states[id].phase == CONDITION_REPORTED) {
+            *API_APPEND(request, out->conditions) = (struct describe_statistics_response_condition){
+                .key = wire_str(node_condition_rules[id].key),
+                .detail = wire_str(arena_strdup(&request->arena, states[id].detail)),
+                .last_age_ms = env_now_ms(request->api->env) - states[id].last_ms,
+                .expires_ms = states[id].expires_ms};
+        }
+    }
+}
+
 static void fill_restart_settings(struct request *request,
                                   struct describe_statistics_response_broker *out)
 {
@@ -250,6 +265,7 @@ void statistics_begin_broker(struct statistics_call *call)
     fill_latencies(request, out);
     fill_pauses(request, out);
     api_history_fill_statistics(request, out);
+    fill_conditions(request, out);
     fill_client_failures(request, out);
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);

@@ -4,6 +4,7 @@
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
 #include "broker/metrics/histogram.h"
+#include "common/wire/node_conditions.h"
 
 struct api_context;
 
@@ -26,6 +27,14 @@ struct loop_probe {
     } pauses[LOOP_MAX_PAUSES];
 };
 
+struct condition_state {
+    enum { CONDITION_ABSENT, CONDITION_PENDING, CONDITION_REPORTED } phase;
+    int64_t first_ms; /* The monotonic times of the first and the last observation. */
+    int64_t last_ms;
+    int64_t expires_ms; /* For a certificate, as Unix time. */
+    char detail[384];
+};
+
 enum { STATISTICS_MAX_CLOCKS = 8 };
 
 /* The server sets the first two fields, and zeroes the rest. */
@@ -37,6 +46,7 @@ struct api_statistics {
     int64_t configs_version;
     int64_t security_version;
     struct loop_probe probe;
+    const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
     /* The ids of nodes whose clocks are in doubt. The server keeps them up to date. */
     int32_t doubted_clocks[STATISTICS_MAX_CLOCKS];
     int32_t doubted_clock_count;

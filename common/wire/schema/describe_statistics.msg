@@ -99,6 +99,11 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     doubted_clocks []int32 0- tag 3 0-
     # The node has recently refused a controller, or a node's request, from another metadata history.
     sees_other_history bool 0- tag 4 0-
+    conditions []condition 0- tag 10320 0-  # Those of common/wire/node_conditions.h that hold.
+      key string 0-
+      detail string 0-  # Fit to show.
+      last_age_ms int64 0-  # The time since the node last observed the cause.
+      expires_ms int64 0-  # The Unix time at which a certificate expires, or 0.
     # The failures of clients in the last ten minutes. An unknown string is empty.
     client_failures []client_failure 0- tag 10330 0-
       kind int8 0-  # enum client_failure_kind

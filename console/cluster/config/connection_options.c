@@ -13,6 +13,7 @@
 #include "common/sasl/kerberos_login.h"
 #include "common/sasl/mechanism.h"
 #include "common/secrets/read_file.h"
+#include "common/wire/node_conditions.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/iam_login.h"
 #include "console/cluster/config/password_source.h"
@@ -73,7 +74,6 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
     if (e == ERR_NONE && net_tls_describe_own(c->tls, &c->own_expiry, &subject)) {
         c->user = arena_strdup(&c->arena, (const char *)subject.data);
     }
-    c->warning_days = settings_int(s, "certificate.warning.days");
     return e;
 }
 
@@ -275,6 +275,7 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
                                 struct err_text *text)
 {
     struct connection_options *c = mem_zalloc(sizeof *c);
+    c->warning_days = settings_int(s, "certificate.warning.days");
     enum err e = read_route(c, s, text);
     if (e == ERR_NONE && client_config_uses(s, "SSL")) {
         e = read_tls(c, s, text);
@@ -282,8 +283,9 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
     if (e == ERR_NONE && client_config_uses(s, "SASL")) {
         e = read_sasl(c, s, text);
     }
-    if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL &&
-                          !client_config_uses(s, "SASL"))) {
+    if (e != ERR_NONE ||
+        (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL &&
+         c->warning_days == HEALTH_CERTIFICATE_DAYS && !client_config_uses(s, "SASL"))) {
         RELEASE_AND_NULL(connection_options_free, c);
     }
     *out = c;
@@ -401,5 +403,5 @@ const struct net_tls_expiry *connection_options_certificate(const struct connect
 
 int64_t connection_options_warning_ms(const struct connection_options *c)
 {
-    return c == NULL ? 0 : c->warning_days * INT64_C(86400000);
+    return (c == NULL ? HEALTH_CERTIFICATE_DAYS : c->warning_days) * INT64_C(86400000);
 }

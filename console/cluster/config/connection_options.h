@@ -11,7 +11,7 @@ struct connection_options;
 
 /* Builds the options from settings (client_config.h), which are not retained. Reads the key and
  * trust stores, and prompts for a missing password. Sets *out to NULL for direct plaintext
- * connections. On error, `text` describes the offending setting. */
+ * connections with default settings. On error, `text` describes the offending setting. */
 enum err connection_options_new(const struct settings *s, struct connection_options **out,
                                 struct err_text *text);
 /* Returns true if connection_options_new() would prompt for a password. */

@@ -5,6 +5,7 @@
 #include "console/model/broker_pauses.h"
 #include "console/model/client_failures.h"
 #include "console/model/broker_status.h"
+#include "console/model/health_conditions.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
 
@@ -233,4 +234,31 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);
     measure_syncs(draft, b, r, now_ms);
+}
+
+void apply_node_conditions(struct model *draft, int32_t node,
+                           const struct describe_statistics_response *r, int64_t expires_before_ms,
+                           int64_t now_ms)
+{
+    enum { RECENT_MS = 30000 };
+    int capacity = MIN(draft->report_count + r->broker->conditions.count, HEALTH_MAX_REPORTS);
+    struct health_report *reports = arena_array(&draft->arena, (size_t)capacity, sizeof *reports);
+    int count = 0;
+    FOR_EACH(old, draft->reports, draft->report_count) {
+        if (old->node != node && now_ms - old->read_ms <= HEALTH_REPORT_LIFETIME_MS) {
+            reports[count++] = *old;
+        }
+    }
+    FOR_EACH_ITEM(from, r->broker->conditions) {
+        if (count < capacity && (from->expires_ms == 0 || from->expires_ms < expires_before_ms)) {
+            char *detail = TEXT_FORMAT("%.*s", (int)from->detail.size, from->detail.data);
+            if (from->last_age_ms > RECENT_MS) {
+                text_add(detail, ", the last %s ago", TEXT_AGE(counter_of(from->last_age_ms)));
+            }
+            reports[count++] = (struct health_report){node, wire_str_dup(&draft->arena, from->key),
+                                                      arena_strdup(&draft->arena, detail), now_ms};
+        }
+    }
+    draft->reports = reports;
+    draft->report_count = count;
 }

@@ -198,6 +198,15 @@ static struct field_table reason_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct health_report
+static struct field_table report_fields = TABLE(
+    {1, AT(node), FIELD_NUMBER},
+    {2, AT(key), FIELD_NAME, PUBLIC},
+    {3, AT(detail), FIELD_NAME},
+    {4, AT(read_ms), FIELD_TIME},
+);
+#undef OWNER
+
 #define OWNER struct model
 GETTER(get_verdict, model_health_name(model_evaluate_health(m)))
 GETTER(get_brokers, model_count(m).brokers)
@@ -273,6 +282,7 @@ struct field_table model_fields = TABLE(
     {26, LIST(link_reports, link_report_count), .of = &link_report_fields},
     {0, AT(awaits_links), FIELD_FLAG},
     {0, AT(broken_links_digest), FIELD_NUMBER},
+    {24, LIST(reports, report_count), .of = &report_fields, .max = HEALTH_MAX_REPORTS},
     {0, AT(awaits_healing), FIELD_FLAG},
     {0, AT(max_bytes), FIELD_NUMBER, MODEL_DEFAULT_MAX_BYTES},
     {0, AT(unreachable_ms), FIELD_TIME},

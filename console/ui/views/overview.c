@@ -141,6 +141,7 @@ static void load(struct view *v)
         l->cause = causes[i];
         l->opens = l->cause.group != NULL       ? VIEW_GROUP
                    : l->cause.connector != NULL ? VIEW_CONNECTOR
+                   : l->cause.is_reported       ? VIEW_OVERVIEW
                                                 : detail_view(l->cause.reason);
         table_add(&v->table, (struct row){{l->cause.what, 1}, l, v->model});
     }

@@ -8,11 +8,13 @@
 
 #include "common/base/buf.h"
 #include "common/wire/messages/describe_statistics.h"
+#include "common/wire/node_conditions.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/causes.h"
+#include "console/model/healing.h"
 #include "console/model/recording/codec.h"
 
 enum { BROKERS = 3, START_MS = 1000000 };
@@ -339,6 +341,56 @@ static void test_groups_appear_under_their_outage(void **state)
     model_unref(m);
 }
 
+static void report_condition(struct model *m, int32_t node, const char *key, int64_t expires_ms)
+{
+    struct describe_statistics_response_condition condition = {
+        .key = wire_str(text_or(key, "")), .detail = wire_str("detail"), .expires_ms = expires_ms};
+    struct describe_statistics_response_broker broker = {
+        .conditions = {.items = &condition, .count = key != NULL}};
+    apply_node_conditions(m, node, &(struct describe_statistics_response){.broker = &broker},
+                          START_MS, m->taken_ms);
+}
+
+static void test_conditions_that_nodes_report(UNUSED void **state)
+{
+    struct model *m = new_cluster();
+    FOR_EACH(rule, node_condition_rules, NODE_CONDITION_COUNT) {
+        report_condition(m, 9, rule->key, 0);
+        assert_string_equal(causes_of(m), TEXT_FORMAT("node 9 %s: detail", rule->text));
+    }
+    report_condition(m, 9, "certificate_expiring", START_MS + 1);
+    report_condition(m, 1, "of_a_later_release", 0);
+    report_condition(m, 2, "partitions_offline", 0);
+    assert_string_equal(causes_of(m), "");
+
+    report_condition(m, 9, "disk_slow", 0);
+    report_condition(m, 3, "disk_slow", 0);
+    assert_string_equal(causes_of(m), "node 3 has a slow disk: detail (and 1 more like this)");
+    broker_status_set(m, &m->brokers[2])->hung_dir = "/data";
+    assert_string_equal(
+        causes_of(m),
+        "broker 3 has a hung disk: /data does not respond\nnode 9 has a slow disk: detail");
+    broker_status_set(m, &m->brokers[2])->hung_dir = NULL;
+    report_condition(m, 3, NULL, 0);
+    assert_string_equal(causes_of(m), "node 9 has a slow disk: detail");
+    m->taken_ms += 31000;
+    assert_string_equal(causes_of(m), "");
+    model_unref(m);
+}
+
+static void test_a_forgotten_maintenance_mark_is_a_notice(UNUSED void **state)
+{
+    struct model *m = new_cluster();
+    struct model_maintenance mark = {2, START_MS};
+    m->healing = &(struct model_healing){
+        .state = HEALING_ACTIVE, .state_reason = "", .marks = &mark, .mark_count = 1};
+    assert_string_equal(causes_of(m), "");
+    m->taken_ms += 7200000;
+    assert_true(starts_with(causes_of(m), "broker 2 has been in maintenance for 2h"));
+    assert_int_equal(model_evaluate_health(m), MODEL_HEALTH_OK);
+    model_unref(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +399,8 @@ int main(void)
         cmocka_unit_test(test_rates_and_latencies_need_two_reports),
         cmocka_unit_test(test_a_replica_outside_the_isr_is_not_always_lagging),
         cmocka_unit_test(test_slow_disks),
+        cmocka_unit_test(test_conditions_that_nodes_report),
+        cmocka_unit_test(test_a_forgotten_maintenance_mark_is_a_notice),
         cmocka_unit_test(test_slow_follower_in_the_isr),
         cmocka_unit_test(test_a_hung_disk_is_named_at_once),
         cmocka_unit_test(test_a_full_disk_outlasts_fencing),

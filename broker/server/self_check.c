@@ -1,0 +1,237 @@
+#include "broker/server/self_check.h"
+
+#include "broker/log/dir/dir_account.h"
+#include "broker/log/dir/dir_statistics.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/scrub/scrubber.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/metrics/counters.h"
+#include "broker/replica/statistics.h"
+#include "broker/server/hung_disks.h"
+#include "broker/server/server_internal.h"
+#include "broker/share/share.h"
+
+enum { INTERVAL_MS = 5000, REPLICAS_PER_SAMPLE = 4096, MINUTE_MS = 60000, DAY_MS = 86400000 };
+
+struct self_check {
+    struct broker *broker;
+    struct process_facts (*inspect)(void *ctx);
+    struct env_timer timer;
+    int64_t now_ms; /* The monotonic time of the current sample. */
+    struct condition_state states[NODE_CONDITION_COUNT];
+    int32_t recovery_slot; /* These two are positions in replicas_changes(). */
+    int32_t compaction_slot;
+    struct histogram_window loop_delays;
+    struct histogram_window syncs;
+    int64_t dead_letters; /* The counters have their values of the previous sample. */
+    int64_t remote_errors;
+    struct dir_sample {
+        int64_t damage;
+        int64_t scrub_progress;
+        int64_t scrub_progress_ms;
+    } dirs[NODE_DIRS_MAX + 1];
+};
+
+__attribute__((format(printf, 3, 4))) static void
+observe(struct self_check *self, enum node_condition id, const char *format, ...)
+{
+    struct condition_state *state = &self->states[id];
+    if (state->phase == CONDITION_ABSENT) {
+        state->first_ms = self->now_ms;
+    }
+    state->last_ms = self->now_ms;
+    bool has_lasted =
+        (state->last_ms - state->first_ms) / 1000 >= node_condition_rules[id].duration_s;
+    state->phase = has_lasted ? CONDITION_REPORTED : CONDITION_PENDING;
+    va_list values;
+    va_start(values, format);
+    vsnprintf(state->detail, sizeof state->detail, format, values);
+    va_end(values);
+}
+
+/* Stores `value`, and returns true if it differs from the previous one. */
+static bool update_counter(int64_t *previous, int64_t value)
+{
+    bool has_changed = value != *previous;
+    *previous = value;
+    return has_changed;
+}
+
+/* A sample visits only some replicas of a large broker, so `slot` stays on an affected one. */
+static void check_replicas(struct self_check *self, enum node_condition id, int32_t *slot)
+{
+    const struct change_table *table = replicas_changes(self->broker->replicas);
+    for (int32_t i = 0; i < MIN(table->count, REPLICAS_PER_SAMPLE); i++, ++*slot) {
+        *slot %= table->count;
+        const struct replica *replica = change_table_at(table, *slot);
+        if (replica == NULL || replica_is_deleted(replica) || replica_log(replica) == NULL) {
+            continue;
+        }
+        struct replica_statistics statistics = replica_statistics(replica);
+        if (id == NODE_LEADER_RECOVERY ? statistics.is_recovering : statistics.compaction_waits) {
+            observe(self, id, "at least %s-%d %s", replica_topic(replica),
+                    (int)replica_partition(replica),
+                    id == NODE_LEADER_RECOVERY
+                        ? "is unavailable until its leader has the other replicas' records"
+                        : "keeps expired tombstones for a replica that is behind");
+            return;
+        }
+    }
+}
+
+static void check_errors(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    if (update_counter(&self->dead_letters,
+                       shares_statistics(broker->api.shares)->dead_letters_dropped)) {
+        observe(self, NODE_DEAD_LETTERS, "%lld since the node started",
+                (long long)self->dead_letters);
+    }
+    if (update_counter(&self->remote_errors,
+                       broker->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS])) {
+        observe(self, NODE_REMOTE_READS, "%lld since the node started",
+                (long long)self->remote_errors);
+    }
+    /* An outage of the store explains the errors, and has a condition that ends with it. */
+    if (broker->tier != NULL && (tier_status(broker->tier).store.since_ms >= 0 ||
+                                 tier_status(broker->tier).metadata.since_ms >= 0)) {
+        self->states[NODE_REMOTE_READS].phase = CONDITION_ABSENT;
+    }
+}
+
+static void check_integrity(struct self_check *self, struct log_dir *dir, struct dir_sample *sample)
+{
+    struct log_damage_stats damage = log_dir_damage_stats(dir);
+    if (update_counter(&sample->damage, damage.found + damage.rebuilt_files)) {
+        observe(self, NODE_DAMAGE_FOUND, "%lld range(s) or file(s) in %s since the node started",
+                (long long)sample->damage, log_dir_path(dir));
+    }
+    struct log_scrub_progress scrub = log_dir_scrub_progress(dir);
+    /* The sum is positive, so that the first sample counts as progress. */
+    if (update_counter(&sample->scrub_progress, 1 + scrub.checked_bytes + scrub.passes_completed) ||
+        !scrub.enabled || !scrub.running) {
+        sample->scrub_progress_ms = self->now_ms;
+    }
+    long long minutes = (self->now_ms - sample->scrub_progress_ms) / MINUTE_MS;
+    if (minutes >= HEALTH_SCRUB_MINUTES) {
+        observe(self, NODE_SCRUB_STALLED, "no progress for %lld minutes in %s", minutes,
+                log_dir_path(dir));
+    }
+}
+
+/* The console judges the directories that hold partitions, from DescribeLogDirs. */
+static void check_metadata_dir(struct self_check *self, int index)
+{
+    struct log_dir *dir = self->broker->dirs[index];
+    struct disk_account account = dir_account_of(dir);
+    if (hung_disks_has_dir(self->broker, index)) {
+        observe(self, NODE_METADATA_DISK_HUNG, "%s does not respond", log_dir_path(dir));
+    }
+    if (log_dir_full(dir)) {
+        observe(self, NODE_METADATA_DISK_FULL, "no space for metadata in %s", log_dir_path(dir));
+    } else if (account.total_bytes > 0 &&
+               disk_account_used_percent(&account) > HEALTH_DISK_PERCENT) {
+        observe(self, NODE_METADATA_DISK_LOW, "%.0f%% used in %s, which holds only metadata",
+                disk_account_used_percent(&account), log_dir_path(dir));
+    }
+}
+
+static void check_dirs(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    struct histogram syncs = {0};
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        histogram_merge(&syncs, log_dir_sync_durations(broker->dirs[i]), 1);
+        if (log_dir_failed(broker->dirs[i])) {
+            continue;
+        }
+        check_integrity(self, broker->dirs[i], &self->dirs[i]);
+        if ((broker->settings->roles & BROKER_ROLE_BROKER) == 0 || i >= broker->dir_count) {
+            check_metadata_dir(self, i);
+        }
+    }
+    syncs = histogram_recent(&self->syncs, &syncs, self->now_ms);
+    double sync_ms = histogram_quantile_us(&syncs, 0.99) / 1000;
+    if (sync_ms > HEALTH_SYNC_P99_MS) {
+        observe(self, NODE_SYNC_SLOW, "1%% of the syncs take over %.0f ms", sync_ms);
+    }
+}
+
+static void check_process(struct self_check *self)
+{
+    const struct broker *broker = self->broker;
+    struct process_facts facts = self->inspect(broker->callbacks.ctx);
+    if (facts.open_files_percent > HEALTH_FILES_PERCENT) {
+        observe(self, NODE_FILES_LOW, "about %d%% of %d are in use", facts.open_files_percent,
+                broker->env->open_files_max);
+    }
+    long long left_ms = facts.tls_expires_ms - env_timestamp_ms(broker->env);
+    if (facts.tls_listener != NULL && left_ms / DAY_MS < HEALTH_CERTIFICATE_DAYS) {
+        observe(self, NODE_CERTIFICATE,
+                left_ms > 0 ? "that of listener %s expires within %lld day(s)"
+                            : "that of listener %s has expired",
+                facts.tls_listener, left_ms / DAY_MS + 1);
+        self->states[NODE_CERTIFICATE].expires_ms = facts.tls_expires_ms;
+    }
+    struct histogram delays =
+        histogram_recent(&self->loop_delays, &broker->api.statistics.probe.delays, self->now_ms);
+    double delay_ms = histogram_quantile_us(&delays, 0.99) / 1000;
+    if (delay_ms > HEALTH_LOOP_P99_MS) {
+        observe(self, NODE_LOOP_SLOW, "1%% of the event loop's timers are over %.0f ms late",
+                delay_ms);
+    }
+}
+
+static void check_purges(struct self_check *self)
+{
+    int count = 0;
+    FOR_EACH_ROW(row, self->broker->image, STORED_TOPIC_PURGES, "") {
+        count += row->number == 0; /* The number is the offset at which the purge finished. */
+    }
+    if (count > 0) {
+        observe(self, NODE_PURGE, "the cluster may still have records of %d purged topic(s)",
+                count);
+    }
+}
+
+static void take_sample(struct env_timer *timer)
+{
+    struct self_check *self = CONTAINER_OF(timer, struct self_check, timer);
+    const struct broker *broker = self->broker;
+    if (!server_is_serving(broker->phase)) {
+        return;
+    }
+    self->now_ms = env_now_ms(broker->env);
+    check_process(self);
+    check_dirs(self);
+    check_replicas(self, NODE_LEADER_RECOVERY, &self->recovery_slot);
+    check_replicas(self, NODE_COMPACTION_WAIT, &self->compaction_slot);
+    check_errors(self);
+    if (quorum_leader(broker->quorum) == broker->node_id) {
+        check_purges(self);
+    }
+    for (int id = 0; id < NODE_CONDITION_COUNT; id++) {
+        if ((self->now_ms - self->states[id].last_ms) / 1000 > node_condition_rules[id].window_s) {
+            self->states[id].phase = CONDITION_ABSENT;
+        }
+    }
+    env_timer_set(broker->env, timer, self->now_ms + INTERVAL_MS);
+}
+
+void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx))
+{
+    ASSERT(broker->self_check == NULL && server_is_serving(broker->phase));
+    broker->self_check =
+        MEM_NEW(struct self_check, .broker = broker, .inspect = inspect, .timer.fire = take_sample);
+    broker->api.statistics.conditions = broker->self_check->states;
+    env_timer_set(broker->env, &broker->self_check->timer, env_now_ms(broker->env));
+}
+
+void self_check_stop(struct broker *broker)
+{
+    if (broker->self_check != NULL) {
+        env_timer_cancel(broker->env, &broker->self_check->timer);
+        broker->api.statistics.conditions = NULL;
+        MEM_FREE_AND_NULL(broker->self_check);
+    }
+}

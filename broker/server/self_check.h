@@ -1,0 +1,20 @@
+/* Samples the node's state every few seconds for the conditions of common/wire/node_conditions.h,
+ * so that a console's first request learns what has lasted. The results are in
+ * broker->api.statistics. No decision of the node depends on them. Event-loop thread only. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct broker;
+
+/* What the environment does not reveal. */
+struct process_facts {
+    int open_files_percent;   /* Of the limit on file descriptors. */
+    const char *tls_listener; /* The listener whose certificate chain expires first, or NULL. */
+    int64_t tls_expires_ms;   /* Unix time. */
+};
+
+/* Call this once the node is ready. `inspect` receives the `ctx` of the broker's callbacks. */
+void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx));
+/* Does nothing unless the check is running. */
+void self_check_stop(struct broker *broker);

@@ -1,0 +1,28 @@
+#include "common/wire/node_conditions.h"
+
+/* Where clients fail, the duration is shorter than the time for which the alert waits. */
+const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT] = {
+    [NODE_LEADER_RECOVERY] = {"leader_recovery_stalled", "cannot lead yet", 15, 0},
+    [NODE_COMPACTION_WAIT] = {"compaction_waiting", "waits to compact",
+                              HEALTH_COMPACTION_MINUTES * 60, 0},
+    [NODE_FILES_LOW] = {"file_descriptors_low", "is low on file descriptors", 0, 0},
+    [NODE_CERTIFICATE] = {"certificate_expiring", "needs a new certificate", 0, 0},
+    [NODE_LOOP_SLOW] = {"broker_slow", "is slow", HEALTH_SLOW_MINUTES * 60, 0},
+    [NODE_SYNC_SLOW] = {"disk_slow", "has a slow disk", HEALTH_SLOW_MINUTES * 60, 0},
+    [NODE_METADATA_DISK_HUNG] = {"disk_slow", "has a slow disk", 0, 0},
+    [NODE_METADATA_DISK_FULL] = {"disk_full", "has a full disk", 0, 0},
+    [NODE_METADATA_DISK_LOW] = {"disk_space_low", "is low on disk space", 0, 0},
+    [NODE_SCRUB_STALLED] = {"scrub_stalled", "has a stalled scrubber", 0, 0},
+    [NODE_DAMAGE_FOUND] = {"damage_found", "has found damage", 0, HEALTH_DAMAGE_MINUTES * 60},
+    [NODE_REMOTE_READS] = {"remote_reads_failing", "fails remote reads", 15,
+                           HEALTH_ERROR_MINUTES * 60},
+    [NODE_DEAD_LETTERS] = {"dead_letters_dropped", "has dropped dead letters", 0,
+                           HEALTH_ERROR_MINUTES * 60},
+    [NODE_PURGE] = {"purge_unfinished", "waits for a purge", 5, 0},
+};
+
+const struct node_condition_rule *node_condition_find(const char *key)
+{
+    return ARRAY_FIND(rule, node_condition_rules, NODE_CONDITION_COUNT,
+                      strcmp(rule->key, key) == 0);
+}

@@ -1,0 +1,47 @@
+/* The health conditions that a node detects itself and lists in DescribeStatistics. Each has a row
+ * in console/model/health_conditions.c, whose alert rules use the same thresholds. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+/* These are macros, because the rules contain them as text. */
+#define HEALTH_FILES_PERCENT      60
+#define HEALTH_DISK_PERCENT       90
+#define HEALTH_CERTIFICATE_DAYS   30
+#define HEALTH_SYNC_P99_MS        500
+#define HEALTH_LOOP_P99_MS        250
+#define HEALTH_SLOW_MINUTES       10
+#define HEALTH_ERROR_MINUTES      10
+#define HEALTH_DAMAGE_MINUTES     60
+#define HEALTH_SCRUB_MINUTES      60
+#define HEALTH_COMPACTION_MINUTES 25
+
+enum node_condition {
+    NODE_LEADER_RECOVERY,
+    NODE_COMPACTION_WAIT,
+    NODE_FILES_LOW,
+    NODE_CERTIFICATE,
+    NODE_LOOP_SLOW,
+    NODE_SYNC_SLOW,
+    NODE_METADATA_DISK_HUNG,
+    NODE_METADATA_DISK_FULL,
+    NODE_METADATA_DISK_LOW,
+    NODE_SCRUB_STALLED,
+    NODE_DAMAGE_FOUND,
+    NODE_REMOTE_READS,
+    NODE_DEAD_LETTERS,
+    NODE_PURGE,
+    NODE_CONDITION_COUNT
+};
+
+struct node_condition_rule {
+    const char *key;    /* That of the row. */
+    const char *text;   /* Follows "node 1". */
+    int32_t duration_s; /* The condition is reported once its observations span this time. */
+    int32_t window_s;   /* It ends when the last observation is older than this. */
+};
+
+extern const struct node_condition_rule node_condition_rules[NODE_CONDITION_COUNT];
+
+/* Returns the first rule that has `key`, or NULL. */
+const struct node_condition_rule *node_condition_find(const char *key);

@@ -1,0 +1,141 @@
+/* Tests when a node starts and stops reporting the conditions that it detects itself. */
+#include "broker/log/dir/log_dir.h"
+#include "broker/log/scrub/scrubber.h"
+#include "broker/metrics/counters.h"
+#include "broker/server/self_check.h"
+#include "broker/server/server_internal.h"
+#include "broker/share/share.h"
+#include "common/wire/batch.h"
+#include "common/wire/messages/produce.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { MINUTE_MS = 60000 };
+
+static struct process_facts facts;
+
+static struct process_facts inspect(UNUSED void *ctx)
+{
+    return facts;
+}
+
+static struct broker *start_check(struct three_brokers *t, int32_t id)
+{
+    facts = (struct process_facts){0};
+    self_check_start(brokers_get(t, id)->broker, inspect);
+    return brokers_get(t, id)->broker;
+}
+
+/* Returns the reported conditions as bits. */
+static unsigned run(struct three_brokers *t, const struct broker *broker, int for_ms)
+{
+    unsigned bits = 0;
+    brokers_run(t, for_ms);
+    for (int id = 0; id < NODE_CONDITION_COUNT; id++) {
+        bits |= (unsigned)(broker->api.statistics.conditions[id].phase == CONDITION_REPORTED) << id;
+    }
+    return bits;
+}
+
+static void test_gauges_and_counters(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    struct broker *b = start_check(t, 1);
+    facts.open_files_percent = 60;
+    assert_int_equal(run(t, b, 6000), 0);
+    facts.open_files_percent = 61;
+    assert_int_equal(run(t, b, 6000), 1 << NODE_FILES_LOW);
+    facts.open_files_percent = 0;
+    b->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS]++;
+    assert_int_equal(run(t, b, MINUTE_MS), 0);
+    b->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS]++;
+    ((struct share_statistics *)(uintptr_t)shares_statistics(b->api.shares))
+        ->dead_letters_dropped++;
+    assert_int_equal(run(t, b, 9 * MINUTE_MS), 1 << NODE_REMOTE_READS | 1 << NODE_DEAD_LETTERS);
+    assert_int_equal(run(t, b, 2 * MINUTE_MS), 0);
+    three_brokers_free(t);
+}
+
+static void test_lasting_slowness(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    struct broker *b = start_check(t, 1);
+    broker_record_pauses(b);
+    int64_t start_ms = env_now_ms(b->env);
+    while (env_now_ms(b->env) - start_ms < 11 * MINUTE_MS) {
+        histogram_record(&b->dirs[0]->sync_durations, 700000); /* The simulator has no stopwatch. */
+        sim_node_stall(brokers_get(t, 1)->node, 600000);
+        assert_true(run(t, b, 5000) == 0 || env_now_ms(b->env) - start_ms >= 10 * MINUTE_MS);
+    }
+    assert_int_equal(run(t, b, 1), 1 << NODE_LOOP_SLOW | 1 << NODE_SYNC_SLOW);
+    assert_int_equal(run(t, b, 3 * MINUTE_MS), 0);
+    three_brokers_free(t);
+}
+
+static void test_stalled_scrubber(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    struct broker *b = start_check(t, 1);
+    brokers_create_topic(t, "a");
+    for (int i = 0; i < 8; i++) {
+        assert_int_equal(brokers_produce_bytes(t, 1, "a", 500000), 0);
+    }
+    struct log_dir *dir = b->dirs[brokers_in_second_dir(t, 1, "a")];
+    log_dir_configure_scrubber(dir, &(struct log_scrub_config){1, 1000});
+    assert_int_equal(run(t, b, 55 * MINUTE_MS), 0);
+    assert_int_equal(run(t, b, 10 * MINUTE_MS), 1 << NODE_SCRUB_STALLED);
+    log_dir_configure_scrubber(dir, &(struct log_scrub_config){0, 1000});
+    assert_int_equal(run(t, b, 6000), 0);
+    three_brokers_free(t);
+}
+
+static void produce_tombstone(struct one_broker *leader, uint8_t key)
+{
+    LOCAL_ARENA(arena);
+    LOCAL_BYTES(batch);
+    struct batch_builder builder;
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(leader->broker->env), (struct wire_bytes){&key, 1},
+                      (struct wire_bytes){NULL, -1}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    batch_builder_free(&builder);
+    struct produce_request *r = new_produce_request(&arena, -1, 1);
+    r->topic_data.items->partition_data.items->records.data = batch.data;
+    r->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
+    struct raw_conn *c = raw_conn_new(leader);
+    const struct produce_response *out = raw_conn_call(c, WIRE_PRODUCE, 9, r, &arena);
+    assert_int_equal(out->responses.items->partition_responses.items->error_code, KAFKA_NONE);
+    raw_conn_free(c);
+}
+
+static void test_waiting_compaction(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "cleanup.policy", "compact");
+    brokers_set_topic_config(t, "t", "segment.ms", "1000");
+    brokers_set_topic_config(t, "t", "delete.retention.ms", "1000");
+    brokers_set_topic_config(t, "t", "min.cleanable.dirty.ratio", "0");
+    int32_t leader = brokers_leader(t, "t");
+    struct broker *b = start_check(t, leader);
+    brokers_stop(t, leader % 3 + 1);
+    for (uint8_t key = 0; key < 8; key++) {
+        brokers_run(t, 20000);
+        produce_tombstone(brokers_get(t, leader), key);
+    }
+    assert_int_equal(run(t, b, 22 * MINUTE_MS), 0);
+    assert_int_equal(run(t, b, 4 * MINUTE_MS), 1 << NODE_COMPACTION_WAIT);
+    brokers_start(t, leader % 3 + 1);
+    assert_int_equal(run(t, b, 3 * MINUTE_MS), 0);
+    three_brokers_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_gauges_and_counters),
+        cmocka_unit_test(test_lasting_slowness),
+        cmocka_unit_test(test_stalled_scrubber),
+        cmocka_unit_test(test_waiting_compaction),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
