@@ -13,6 +13,7 @@
 #include "broker/reload.h"
 #include "broker/server/self_check.h"
 #include "broker/service.h"
+#include "common/base/crash.h"
 #include "common/base/hash.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
@@ -290,6 +291,7 @@ int main(int argc, char **argv)
 {
     struct options options;
     struct err_text text = {""};
+    crash_install("barnabasd");
     if (!secrets_exclude_from_core_dumps()) {
         fprintf(stderr, "barnabasd: cannot keep secrets out of core dumps: %s\n", strerror(errno));
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the Debian packages of the broker and the console into build/packages, replacing any older ones.
+# Builds the Debian packages of the broker and the console, and of their debug symbols, into build/packages, replacing any older ones.
 # Missing build dependencies are installed with apt.
 #
 #   conf/build_packages.sh [CMAKE_OPTION...]
@@ -22,8 +22,8 @@ version=$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' build/release/CMakeCache.
 if [ -e .git ] && commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h); then
     version+=+git$commit
 fi
-rm -f build/packages/*.deb
+rm -f build/packages/*deb
 maintainer=$(conf/debian/maintainer.sh)
 cpack --config build/release/CPackConfig.cmake -D "CPACK_PACKAGE_CONTACT=$maintainer" -R "$version" -B "$PWD/build/packages"
 rm -r build/packages/_CPack_Packages
-echo "To install the packages, run: sudo apt install $PWD/build/packages/*.deb"
+echo "To install the packages, run: sudo apt install $PWD/build/packages/*deb"

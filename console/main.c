@@ -5,6 +5,7 @@
 #include <malloc.h>
 #endif
 
+#include "common/base/crash.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
@@ -93,6 +94,7 @@ int main(int argc, char **argv)
 {
     struct options o;
     struct err_text text;
+    crash_install("barnabas");
     if (!secrets_exclude_from_core_dumps()) {
         PRINT_ERROR("cannot keep secrets out of core dumps: %s", strerror(errno));
     }

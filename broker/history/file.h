@@ -1,5 +1,6 @@
 /* The file of a node's history: a sequence of records, each of which has an int32 magic number that
- * gives its type, an int32 size, a CRC-32C and a body (common/wire/schema/history_file.msg). */
+ * gives its type, an int32 size, a CRC-32C and a body (common/wire/schema/history_file.msg). A
+ * crash can append its summary (common/base/crash.h). */
 #pragma once
 
 #include "broker/env/env.h"

@@ -8,6 +8,7 @@
 #include "broker/history/node_history.h"
 
 #include "broker/history/summary.h"
+#include "common/base/crash.h"
 #include "common/base/crc32c.h"
 #include "common/base/hash.h"
 #include "common/base/version.h"
@@ -298,10 +299,11 @@ void node_history_free(struct node_history *self)
     mem_free(self);
 }
 
-static void record_crash(struct node_history *self)
+static void record_crash(struct node_history *self, const char *summary)
 {
     struct err_text text;
-    err_set(&text, "node %d crashed, was killed or lost power", self->node_id);
+    err_set(&text, "node %d crashed%s%s", self->node_id,
+            summary[0] != '\0' ? " with " : ", was killed or lost power", summary);
     struct history_stored_event event = {.time_ms = self->state.alive_ms,
                                          .kind = HISTORY_NODE_CRASHED,
                                          .key = -1,
@@ -328,12 +330,15 @@ static void on_read(struct env_job *job)
     self->started_ms = env_timestamp_ms(self->env);
     self->state = (struct history_stored_state){
         .begins_ms = self->started_ms, .alive_ms = -1, .metadata_offset = -1, .metadata_epoch = -1};
+    char crash_summary[CRASH_SUMMARY_BYTES];
+    crash_take_summary(&file->content, crash_summary);
+    crash_set_summary_file(file->dir, HISTORY_FILE);
     size_t damaged_bytes = history_file_decode(&file->content, self->store, &self->state);
     finish_job(self);
     self->is_continued = self->state.alive_ms != -1;
     /* A full disk can keep a clean stop out of the file. */
     if (self->is_continued && !self->state.is_stopped && !self->has_shutdown_marker) {
-        record_crash(self);
+        record_crash(self, crash_summary);
     }
     LIST_FOREACH_ENTRY(entry, &early->entries, struct event_entry, in_store) {
         node_history_add(self, &entry->event, entry->event.loss > 0);

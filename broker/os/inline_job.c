@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
+#include "common/base/crash.h"
 
 /* The standby thread takes over after a job has run for a time in this range. The range lets
  * consecutive jobs share one system call to arm the timer. */
@@ -35,6 +36,7 @@ static bool change_state(struct os_standby *standby, enum standby_state from, en
 
 static void *standby_main(void *arg)
 {
+    crash_prepare_thread();
     struct os *os = arg;
     struct os_standby *standby = &os->standby;
     struct pollfd timer = {.fd = standby->timer_fd, .events = POLLIN};

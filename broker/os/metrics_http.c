@@ -15,6 +15,7 @@
 
 #include "broker/os/metrics_tls.h"
 #include "broker/os/os_internal.h"
+#include "common/base/thread.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
@@ -401,7 +402,7 @@ enum err metrics_http_start(struct env *env, const struct metrics_endpoint_confi
         MHD_OPTION_NOTIFY_CONNECTION, on_connection, http,
         uses_tls ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_END);
     if (http->wake_fd < 0 || http->daemon == NULL ||
-        pthread_create(&http->thread, NULL, serve, http) != 0) {
+        thread_start(&http->thread, NULL, serve, http) != 0) {
         err_set(text, "the HTTP server has too few file descriptors, threads or memory");
         free_http(http);
         return ERR_BUSY;

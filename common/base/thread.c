@@ -2,13 +2,33 @@
 
 #include <signal.h>
 
+#include "common/base/crash.h"
+#include "common/base/prelude.h"
+
+struct thread_entry {
+    void *(*run)(void *arg);
+    void *arg;
+};
+
+static void *run_thread(void *allocated)
+{
+    struct thread_entry entry = *(struct thread_entry *)allocated;
+    mem_free(allocated);
+    crash_prepare_thread();
+    return entry.run(entry.arg);
+}
+
 int thread_start(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(void *arg), void *arg)
 {
     sigset_t all;
     sigset_t before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(thread, attr, run, arg);
+    struct thread_entry *entry = MEM_NEW(struct thread_entry, .run = run, .arg = arg);
+    int error = pthread_create(thread, attr, run_thread, entry);
+    if (error != 0) {
+        mem_free(entry);
+    }
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return error;
 }

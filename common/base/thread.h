@@ -1,4 +1,4 @@
-/* Starts threads that receive no signals, because the handlers belong to the event loop. */
+/* Starts threads that receive only fatal signals, because the others belong to the event loop. */
 #pragma once
 
 #include <pthread.h>

@@ -38,13 +38,20 @@ static struct {
     size_t size;
 } crash_state;
 
-static void on_crash(int number)
+static void on_crash(int number, siginfo_t *info, void *context)
 {
     if (crash_state.armed) {
         crash_state.armed = 0;
         ssize_t ignored = write(crash_state.fd, crash_state.text, crash_state.size);
         (void)ignored;
         tcsetattr(crash_state.fd, TCSANOW, &crash_state.saved);
+    }
+    /* The earlier handler is that of common/base/crash.h or of a sanitizer. */
+    for (int i = 0; i < CRASH_SIGNALS; i++) {
+        const struct sigaction *before = &crash_state.before[i];
+        if (crash_signals[i] == number && (before->sa_flags & SA_SIGINFO)) {
+            before->sa_sigaction(number, info, context);
+        }
     }
     /* Raise the signal again to terminate; SA_RESETHAND has restored its default action. */
     raise(number);
@@ -81,7 +88,9 @@ static void install_crash_handler(const struct tty *t, const char *off)
     append_reset_sequence(off);
     append_reset_sequence(tty_has_xterm_extensions() ? EXTENSIONS_OFF : "");
     crash_state.armed = 1;
-    struct sigaction action = {.sa_handler = on_crash, .sa_flags = (int)SA_RESETHAND | SA_NODEFER};
+    struct sigaction action = {.sa_sigaction = on_crash,
+                               .sa_flags =
+                                   (int)SA_RESETHAND | SA_NODEFER | SA_SIGINFO | SA_ONSTACK};
     for (int i = 0; i < CRASH_SIGNALS; i++) {
         sigaction(crash_signals[i], NULL, &crash_state.before[i]);
         if (crash_state.before[i].sa_handler != SIG_IGN) {

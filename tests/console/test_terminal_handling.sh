@@ -14,6 +14,8 @@ command -v tmux >/dev/null || { echo "SKIP: tmux is not installed"; exit 77; }
 socket="barnabas-test-$$"
 scratch=$(mktemp -d)
 export XDG_STATE_HOME=$scratch/state
+# The test sends SIGSEGV, which a sanitizer would report as a bug.
+export ASAN_OPTIONS=${ASAN_OPTIONS:-}:handle_segv=0 TSAN_OPTIONS=${TSAN_OPTIONS:-}:handle_segv=0
 failures=0
 mux() { tmux -L "$socket" -f /dev/null "$@"; }
 cleanup() { mux kill-server 2>/dev/null; rm -rf "$scratch"; }
@@ -117,7 +119,8 @@ same_flags "SIGTERM"
 for signal in SEGV ABRT QUIT USR1; do
     start "" ""
     kill -"$signal" "$(pid)"
-    expect 'left-with-1'
+    expect "left-with-$((128 + $(kill -l "$signal")))"
+    case $signal in SEGV | ABRT) expect ' main \(main.c:' ;; esac
     flags after
     same_flags "SIG$signal"
 done

@@ -9,6 +9,8 @@ add_executable(transaction_producer transaction_producer.c)
 target_link_libraries(transaction_producer PRIVATE PkgConfig::RDKAFKA)
 add_executable(network_fault_injector network_fault_injector.c)
 target_compile_definitions(network_fault_injector PRIVATE _GNU_SOURCE)
+add_executable(crashing_program crashing_program.c)
+target_link_libraries(crashing_program PRIVATE base barnabas_flags)
 
 # Tests inject these libraries into a broker with LD_PRELOAD.
 add_library(clock_shifter SHARED clock_shifter.c)

@@ -126,6 +126,21 @@ check_watchdog() {
     log 'the watchdog restarted a stopped process'
 }
 
+# The watchdog's SIGABRT has left a stack without names. With the symbols, the next one has them.
+check_crash_report() {
+    local id
+    until_true logged barnabasd 'Please report this'
+    id=$(journalctl -q -o cat -u barnabasd | sed -n 's/.* crashed: SIGABRT.* build id //p' | tail -n 1)
+    run dpkg -i /packages/*.ddeb
+    run ls "/usr/lib/debug/.build-id/${id:0:2}/${id:2}.debug"
+    kill -SEGV "$(property '' MainPID)"
+    until_true logged barnabasd ' main \(main.c:'
+    until_true logged barnabasd 'status=11/SEGV'
+    until_true record_is_readable
+    run dpkg --purge barnabasd-dbgsym barnabas-dbgsym
+    log 'a crash in the sandbox logged its stack'
+}
+
 check_removal() {
     printf '[broker]\nlisteners = PLAINTEXT://127.0.0.1:9099\n' >/etc/barnabas/other.ini
     run systemctl enable --now barnabasd@other
@@ -270,6 +285,7 @@ check_installation
 check_sandbox
 check_reload_and_upgrade
 check_watchdog
+check_crash_report
 check_removal
 check_missing_disk
 check_kafka_files
