@@ -2,10 +2,10 @@
 PACKAGES_BUILD='gcc libc6-dev cmake ninja-build pkg-config python3 libuv1-dev libncurses-dev libinih-dev
     zlib1g-dev libsnappy-dev liblz4-dev libzstd-dev libisal-dev uthash-dev libjansson-dev libsystemd-dev libssl-dev
     libsodium-dev libxxhash-dev libpcre2-dev libjq-dev libjose-dev libcurl4-openssl-dev libmicrohttpd-dev
-    libexpat1-dev libyaml-dev libkrb5-dev libprotobuf-c-dev libprotobuf-dev protobuf-compiler protobuf-c-compiler'
+    libexpat1-dev libyaml-dev libarchive-dev libkrb5-dev libprotobuf-c-dev libprotobuf-dev protobuf-compiler protobuf-c-compiler'
 # Shared libraries that the two programs need at run time, by their names in Debian 12.
 PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1 libisal2 libjansson4 libsystemd0 libssl3 libsodium23 libpcre2-8-0
-    libxxhash0 libjq1 libjose0 ca-certificates libcurl4 libexpat1 libyaml-0-2 libmicrohttpd12 libprotobuf-c1 libgssapi-krb5-2 libkrb5-3'
+    libxxhash0 libjq1 libjose0 ca-certificates libcurl4 libexpat1 libyaml-0-2 libarchive13 libmicrohttpd12 libprotobuf-c1 libgssapi-krb5-2 libkrb5-3'
 PACKAGES_DEMO='kcat iproute2 openssl'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'

@@ -4,6 +4,7 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
+pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET GLOBAL libarchive)
 find_library(JQ_LIBRARY jq REQUIRED) # Debian 12 has no pkg-config file for it.
 find_program(PROTOC protoc REQUIRED)
 
@@ -40,7 +41,7 @@ module(console_restart FOLDERS restart USES console_journal LINKS PkgConfig::LIB
 module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
 module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
+  LINKS PkgConfig::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 install(TARGETS barnabas RUNTIME DESTINATION bin COMPONENT barnabas)

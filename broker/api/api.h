@@ -107,6 +107,7 @@ struct api_context {
     void (*ping)(void *ctx, struct request *request); /* Handles the private Ping API. */
     void (*relay)(struct request *request);           /* Handles the private Relay API. */
     void (*describe_links)(void *ctx, struct request *request);
+    void (*describe_metrics)(struct request *request); /* Handles STATISTICS_METRICS. */
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */

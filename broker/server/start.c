@@ -20,6 +20,7 @@
 #include "broker/server/formatted_dirs.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
+#include "broker/server/scrape/metrics_request.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
@@ -505,6 +506,7 @@ static void init_api(struct broker *broker)
         .controller_client = &broker->controller_client,
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
+        .describe_metrics = metrics_request_handle,
         .relay = relay_handle,
         .ping = failure_detector_handle_ping,
         .describe_links = link_probes_describe,

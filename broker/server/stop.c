@@ -129,7 +129,9 @@ static void on_replicas_closed(void *ctx)
 
 void stop_cancel_tasks(struct broker *broker)
 {
-    scrape_finish(broker);
+    while (broker->scrape != NULL) {
+        scrape_finish(broker);
+    }
     env_timer_cancel(broker->env, &broker->no_leader_warning);
     env_timer_cancel(broker->env, &broker->quorum_watch);
     cluster_id_cancel(broker);

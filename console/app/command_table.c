@@ -103,6 +103,10 @@ static const struct command commands[] = {
     {"cluster replay", "FILE|last", "open the console on recorded cluster state",
      .opens_console = true, .prepare = options_take_replay_argument, .access = COMMAND_LOCAL,
      .options = DISPLAY_OPTIONS, .example = "last"},
+    {"cluster bundle", "FILE",
+     "write settings, metrics, events and listings to a tar archive for a bug report; exits with 3 "
+     "if parts are missing",
+     .run = cluster_bundle_run, .example = "bundle.tar.gz"},
     {"cluster check-migration", "",
      "list what prevents moving an Apache Kafka cluster to barnabasd; exits with 0 (ready), 1 "
      "(warnings), 2 (blockers) or 3 (something is unchecked)",

@@ -37,6 +37,10 @@ int change_commands_forget(const struct options *o);
 /* Prints the changes that view_read_changes() has read. */
 void change_commands_print_json(const struct view *v, FILE *to);
 
+/* `cluster bundle`: writes an archive for a bug report. */
+/* Returns the exit status: 0, 3 if parts are missing, or 1 if no archive was written. */
+int cluster_bundle_run(const struct options *o);
+
 /* `cluster export`: prints the topics, topic configs, ACLs and quotas as a manifest. */
 /* Returns the exit status: 0 for a complete export, 2 for an invalid address, and otherwise 3. */
 int cluster_export_run(const struct options *o);

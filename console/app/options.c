@@ -700,6 +700,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     struct command_call call = {0};
     out->argv = argv;
     out->argc = argc;
+    out->parse = options_parse;
     enum err e = split_arguments(argc, argv, &a, text);
     if (a.word_count > 0 && strcmp(a.words[0], "help") == 0) {
         memmove(a.words, a.words + 1, (size_t)--a.word_count * sizeof *a.words);
@@ -746,13 +747,6 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
     set_words(out, a.words, a.word_count);
     RETURN_IF_ERROR(store_options(out, &a, call->command, text));
     return prepare_command(out, text);
-}
-
-int64_t options_stage_ms(const struct options *o)
-{
-    /* A poll has up to four slow stages. One slow broker must not use up the whole timeout, or the
-     * other brokers' data would be lost too. */
-    return o->timeout_ms / 4;
 }
 
 static enum err apply_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)

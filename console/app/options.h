@@ -59,6 +59,8 @@ struct options {
     struct record_options records;
     char **argv; /* The shell's command line. */
     int argc;
+    /* options_parse(), for a command that runs other commands. */
+    enum err (*parse)(int argc, char **argv, struct options *out, struct err_text *text);
     const char *new_password_file; /* May be NULL. */
     struct {
         const char *command; /* --exec, or NULL. */
@@ -121,7 +123,12 @@ enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);
 
 /* Returns how long a stage of a poll waits for a slow broker in a shell command. */
-int64_t options_stage_ms(const struct options *o);
+static inline int64_t options_stage_ms(const struct options *o)
+{
+    /* A poll has up to four slow stages. One slow broker must not use up the whole timeout, or the
+     * other brokers' data would be lost too. */
+    return o->timeout_ms / 4;
+}
 
 /* Reads the display settings that no option has set from console.ini. Returns ERR_INVALID, with the
  * line in `text`, if one has an unknown value. */

@@ -54,6 +54,7 @@ def test_the_voter_authorizes_the_client(nodes):
                    Host='127.0.0.1', Operation=8, PermissionType=3)  # DESCRIBE, but not DESCRIBE_CONFIGS.
         assert conn.call('CreateAcls', 3, Creations=[acl])['Results'][0]['ErrorCode'] == 0
         nodes.until('the voter refuses', lambda: describe_roles(conn, 1) == CLUSTER_AUTHORIZATION_FAILED)
+        assert relay(conn, 1, 'DescribeStatistics', 0, Sections=256)['ErrorCode'] == CLUSTER_AUTHORIZATION_FAILED
     with nodes.broker(3).connect(source='127.0.0.2') as stranger:
         nodes.until('the broker refuses', lambda: relay(stranger, 1, 'DescribeStatistics', 0) == CLUSTER_AUTHORIZATION_FAILED)
 

@@ -169,6 +169,10 @@ void api_describe_statistics(struct request *request)
         api_respond_error(request, KAFKA_BROKER_NOT_AVAILABLE, "the node is starting; retry later");
         return;
     }
+    if (body->sections == STATISTICS_METRICS) {
+        request->api->describe_metrics(request);
+        return;
+    }
     struct statistics_call *call = arena_alloc(&request->arena, sizeof *call);
     call->request = request;
     call->response = api_response(request);

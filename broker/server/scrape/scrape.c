@@ -54,13 +54,18 @@ static void run_slice(struct env_post *post)
 
 void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done)
 {
-    ASSERT(broker->scrape == NULL && broker->env->counters != NULL);
+    ASSERT(broker->env->counters != NULL);
     struct scrape *scrape = arena_alloc(&samples->arena, sizeof *scrape);
     scrape->broker = broker;
     scrape->samples = samples;
     scrape->done = done;
-    broker->scrape = scrape;
     env_post_init(&scrape->resume, run_slice);
+    if (broker->scrape != NULL) {
+        ASSERT(broker->scrape->next == NULL);
+        broker->scrape->next = scrape;
+        return;
+    }
+    broker->scrape = scrape;
     env_post(broker->env, &scrape->resume);
 }
 
@@ -89,7 +94,10 @@ void scrape_finish(struct broker *broker)
     bytes_free(&scrape->groups.scan.topic_name);
     env_post_cancel(broker->env, &scrape->resume);
     env_post(broker->env, scrape->done);
-    broker->scrape = NULL;
+    broker->scrape = scrape->next;
+    if (scrape->next != NULL) {
+        env_post(broker->env, &scrape->next->resume);
+    }
 }
 
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last)

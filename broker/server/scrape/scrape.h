@@ -7,8 +7,8 @@ struct broker;
 struct env_post;
 
 /* Adds the node's metrics to `samples` over several event-loop iterations, and then posts `done`.
- * The caller keeps both alive until then. Requires metrics.listener, and that no other scrape is in
- * progress. */
+ * The caller keeps both alive until then. If a scrape is in progress, this one waits; only one may.
+ */
 void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done);
 /* Ends the scrape in progress, if there is one, with the samples that it has so far. */
 void scrape_finish(struct broker *broker);

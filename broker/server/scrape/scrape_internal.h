@@ -80,6 +80,7 @@ struct scrape {
     struct broker *broker;
     struct samples *samples;
     struct env_post *done;
+    struct scrape *next; /* The scrape that waits for this one, or NULL. */
     struct env_post resume;
     size_t stage;
     int64_t longest_slice_us;

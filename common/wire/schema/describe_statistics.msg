@@ -253,5 +253,5 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       records_in int64 0-
       records_out int64 0-
 
-  # Section 256: the node's metrics, in the Prometheus text format. Empty unless it is requested.
+  # Section 256: the node's metrics, in the Prometheus text format. Empty unless only this section is requested.
   metrics bytes 0- tag 10351 0-
