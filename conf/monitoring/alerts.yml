@@ -307,6 +307,15 @@ groups:
             {{ $labels.instance }} elected a leader that may lack acknowledged records.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
 
+      - alert: BarnabasRecordsLost
+        expr: |
+          barnabas_unacknowledged_losses > 0
+        labels: {severity: critical, condition: records_lost}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} reports lost records.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrecordslost
+
       - alert: BarnabasWaitingForDiskSpace
         expr: |
           barnabas_log_dir_waiting_bytes > 0

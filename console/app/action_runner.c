@@ -51,6 +51,7 @@ static void set_poll_scope(struct runner *p)
     } else {
         action_poll_scope(p->action, &scope);
     }
+    scope.standard_apis = scope.history == NULL || p->options->target.standard_apis;
     scope.broken_links &= !p->options->target.standard_apis;
     poll_set_scope(p->session.poll, &scope);
 }

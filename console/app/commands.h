@@ -86,6 +86,7 @@ void mute_group_run_pending(struct ui *ui);
 void prompt_options_run_action(struct ui *ui, const struct command_call *call);
 /* Opens the records that "topic consume" would print. */
 void prompt_options_consume(struct ui *ui, const struct command_call *call);
+void prompt_options_events(struct ui *ui, const struct command_call *call);
 void prompt_options_what_if(struct ui *ui, const struct command_call *call);
 
 /* Tab completion for bash and zsh. The generated scripts call back into barnabas for candidates, so

@@ -1,6 +1,5 @@
 #include "console/app/csv_output.h"
 
-#include "common/base/utf8.h"
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"
 #include "console/model/json_strings.h"
@@ -126,12 +125,7 @@ static void append_value(struct bytes *out, json_t *value, const char *inner)
         }
     } else if (json_is_string(value)) {
         LOCAL_ARENA(arena);
-        /* A text may be longer than the buffer in which it is sanitized. */
-        for (const char *text = json_text_decode(&arena, value); *text != '\0';) {
-            size_t size = utf8_prefix_size(text, strnlen(text, TEXT_MAX), TEXT_MAX / 2);
-            bytes_printf(out, "%s", TEXT_SAFE(TEXT_FORMAT("%.*s", (int)size, text)));
-            text += size;
-        }
+        text_append_sanitized(out, json_text_decode(&arena, value));
     } else if (json_is_integer(value)) {
         bytes_printf(out, "%lld", json_integer_value(value));
     } else if (json_is_real(value)) {

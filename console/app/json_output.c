@@ -157,15 +157,22 @@ static json_t *explanation_of(const struct view *v, json_t *acls)
                      "caveats", caveats, "acls", acls);
 }
 
-/* Lists the rows of a view. The view of one group or transaction selects its row of their list.
- * Unlike a screen, JSON is not narrowed to a broker or to a health condition. */
-static json_t *rows_of(const struct model *m, struct view_target to)
+/* The view of one group or transaction selects its row of their list. Unlike a screen, most JSON is
+ * not narrowed to a broker or to a health condition. */
+static struct view_target listing_of(struct view_target to)
 {
     to.id = view_is_of_group(to.id)     ? VIEW_GROUPS
             : to.id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
                                         : to.id;
-    to.broker = to.id == VIEW_DIR_REPLICAS ? to.broker : MODEL_NO_BROKER;
+    to.broker = to.id == VIEW_DIR_REPLICAS || to.id == VIEW_EVENTS ? to.broker : MODEL_NO_BROKER;
+    to.events.rows = EVENT_ROWS_EVENTS;
     to.reason = MODEL_REASON_NONE;
+    return to;
+}
+
+static json_t *rows_of(const struct model *m, struct view_target to)
+{
+    to = listing_of(to);
     const void *transaction = to.transaction == NULL ? NULL : transaction_find(m, to.transaction);
     json_t *list = json_array();
     struct view *v = view_new(&to);

@@ -10,6 +10,7 @@ static const unsigned needs[VIEW_COUNT] = {
     [VIEW_PARTITIONS] = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS,
     [VIEW_BACKUPS] = NEEDS_PARTITIONS,
     [VIEW_GROUPS] = NEEDS_GROUPS,
+    [VIEW_EVENTS] = NEEDS_HISTORY,
     [VIEW_CONNECTORS] = NEEDS_GROUPS,
     [VIEW_GROUP] = NEEDS_GROUPS,
     [VIEW_GROUP_MEMBERS] = NEEDS_GROUPS,
@@ -30,8 +31,12 @@ static const unsigned needs[VIEW_COUNT] = {
 struct gaps listing_gaps_find(const struct model *m, const struct view_target *target,
                               unsigned more_parts)
 {
-    struct gap_scope scope = {view_ops_of(target->id)->parts | more_parts, needs[target->id],
-                              target->topic, target->group, target->broker};
+    struct gap_scope scope = {view_ops_of(target->id)->parts | more_parts,
+                              needs[target->id],
+                              target->topic,
+                              target->group,
+                              target->broker,
+                              target->events.from_ms};
     /* A topic has no offsets while it is being restored, which leaves no gap in its state. */
     bool has_states = m != NULL && target->id == VIEW_BACKUPS;
     for (int i = 0; has_states && i < m->topic_count; i++) {

@@ -221,6 +221,8 @@ static const struct option_row rows[] = {
     {"details", 0, NULL, "also describe each listed object", OFFSET(details)},
     {"broker", 0, "BROKER[,...]", "the brokers, or dedicated controllers, to include",
      OFFSET(brokers), .at_prompt = true},
+    {"topic", 0, "TOPIC", "list only the events of this topic", OFFSET(topic), .at_prompt = true},
+    {"group", 0, "GROUP", "list only the events of this group", OFFSET(group), .at_prompt = true},
     {"rack", 0, "RACK", "include the brokers with this broker.rack", OFFSET(rack),
      .at_prompt = true},
     {"exec", 0, "COMMAND",
@@ -323,7 +325,9 @@ static const struct option_row rows[] = {
      .at_prompt = true},
     {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
      OFFSET(new_password_file)},
-    {"from", 0, "FROM", "where to start in each partition (default: earliest): " POSITION_USAGE,
+    {"from", 0, "FROM",
+     "where to start in each partition, or the time of the first event (default: "
+     "earliest): " POSITION_USAGE,
      OFFSET(records.from), .at_prompt = true},
     {"to", 0, "END", "the last offset or time to include (default: latest)", OFFSET(records.to),
      .at_prompt = true},
@@ -647,6 +651,26 @@ enum err options_merge_prune(struct options *o, struct err_text *text)
     }
     err_set(text, "--prefix limits --prune, which is not given");
     return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;
+}
+
+bool options_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
+                           struct err_text *text)
+{
+    const struct record_options *r = &o->records;
+    if ((r->from != NULL && !time_parse(r->from, now_ms, &to->events.from_ms)) ||
+        (r->to != NULL && !time_parse(r->to, now_ms, &to->events.to_ms))) {
+        return ERR_FAIL(text, false, "--from and --to expect a time: " TIME_FORMAT_USAGE);
+    }
+    if (r->to != NULL && to->events.to_ms <= to->events.from_ms) {
+        return ERR_FAIL(text, false, "--to must be later than --from");
+    }
+    if ((o->topic != NULL) + (o->group != NULL) + (o->brokers != NULL) > 1) {
+        return ERR_FAIL(text, false, "use only one of --broker, --topic and --group");
+    }
+    to->topic = o->topic;
+    to->partition = ANY_PARTITION;
+    to->group = o->group;
+    return o->brokers == NULL || command_parse_broker(o->brokers, &to->broker, text);
 }
 
 enum err options_take_replay_argument(struct options *o, UNUSED struct err_text *text)

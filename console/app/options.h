@@ -81,6 +81,8 @@ struct options {
     int32_t check_broker;    /* The subject of "broker check", or MODEL_NO_BROKER. */
     const char *check_group; /* The subject of "group check", or NULL. */
     const char *brokers;     /* --broker, or NULL. */
+    const char *topic;       /* --topic, or NULL. */
+    const char *group;       /* --group, or NULL. */
     const char *rack;        /* --rack, or NULL. */
     bool prints_commands;    /* --commands */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
@@ -160,3 +162,8 @@ bool options_format_applies(enum output_format format, const struct command *c);
 
 /* Prints a line to standard error after the program's name. `format` must be a string literal. */
 #define PRINT_ERROR(format, ...) fprintf(stderr, "barnabas: " format "\n", ##__VA_ARGS__)
+
+/* Narrows the events view `to` by --from, --to, --broker, --topic and --group, whose strings it
+ * borrows. Returns false and sets `text` if they are invalid. */
+bool options_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
+                           struct err_text *text);

@@ -23,6 +23,11 @@ void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_ta
     scope->topic_settings = view->id == VIEW_TOPICS;
     scope->broker_settings = view->id == VIEW_REASSIGNMENTS;
     scope->features = view->id == VIEW_FEATURES;
+    if (view->id == VIEW_EVENTS) {
+        poll_scope_add_history(scope);
+        text_format(scope->history_selection, "%s%.255s", view->group != NULL ? "group " : "",
+                    text_or(view->group, text_or(view->topic, "")));
+    }
     scope->connector = view->connector == NULL ? NULL : mem_strdup(view->connector);
     scope->connect_detail = view->id == VIEW_CONNECTOR           ? CONNECT_CONFIG
                             : view->id == VIEW_CONNECTOR_OFFSETS ? CONNECT_OFFSETS
@@ -41,6 +46,7 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
 {
     const struct view *v = ui_view(ui);
     struct poll_scope scope = {.parts = v->ops->parts | POLL_MONITORED_PARTS};
+    poll_scope_add_history(&scope);
     scope.restart_safety = v->id == VIEW_BROKERS || v->id == VIEW_WHAT_IF;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {

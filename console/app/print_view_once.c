@@ -185,8 +185,8 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (m->quorum.unanswered_ms != 0) {
         return once_quorum_wait_ms(o, m);
     }
-    bool shows_status = o->check || o->view == VIEW_OVERVIEW || o->view == VIEW_GROUPS ||
-                        o->view == VIEW_GROUP || o->view == VIEW_EVENTS;
+    bool shows_status =
+        o->check || o->view == VIEW_OVERVIEW || o->view == VIEW_GROUPS || o->view == VIEW_GROUP;
     bool lists_transactions = m->parts[MODEL_TRANSACTIONS].read_ms != 0;
     if ((shows_status || lists_transactions) && transactions_count(m, TRANSACTION_SUSPECT) > 0) {
         return o->sample_ms;
@@ -424,7 +424,8 @@ static int print_snapshot(const struct options *o, const struct model *m,
                           struct view_target *target, const struct gaps *gaps)
 {
     struct err_text text;
-    if (!command_target_exists(target, m, &text)) {
+    /* Events outlive their object. */
+    if (target->id != VIEW_EVENTS && !command_target_exists(target, m, &text)) {
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 3;
     }
@@ -519,6 +520,15 @@ static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
                : !shows_connect || connect_config_list(scope->connect, endpoints) > 0;
 }
 
+static bool parse_target(const struct options *o, struct command_target *out, struct err_text *text)
+{
+    if (!command_target_parse(out, o->command, o->words, o->word_count, text)) {
+        return false;
+    }
+    out->view.events.rows = o->format == FORMAT_TABLE ? EVENT_ROWS_BOTH : EVENT_ROWS_EVENTS;
+    return o->view != VIEW_EVENTS || options_select_events(o, clock_ms(), &out->view, text);
+}
+
 int print_view_run(const struct options *options)
 {
     const struct model *m = NULL;
@@ -527,8 +537,7 @@ int print_view_run(const struct options *options)
     struct err_text text;
     unsigned parts =
         view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
-    if (!command_target_parse(&parsed, options->command, options->words, options->word_count,
-                              &text)) {
+    if (!parse_target(options, &parsed, &text)) {
         PRINT_ERROR("%s", text.text);
         return 2;
     }
@@ -565,8 +574,8 @@ int print_view_run(const struct options *options)
     }
     struct gaps gaps = listing_gaps_find(m, &target, parts);
     /* A controller endpoint reports only the quorum, not cluster metadata. */
-    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM ||
-                    (parts >> MODEL_CONNECT & 1) != 0;
+    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || m->timeline != NULL ||
+                    target.id == VIEW_QUORUM || (parts >> MODEL_CONNECT & 1) != 0;
     int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
     report_gaps(&gaps);
     model_unref(m);

@@ -24,6 +24,19 @@ void prompt_options_what_if(struct ui *ui, const struct command_call *call)
     }
 }
 
+void prompt_options_events(struct ui *ui, const struct command_call *call)
+{
+    struct options o;
+    struct err_text why;
+    struct view_target to = VIEW_TARGET(VIEW_EVENTS);
+    if (options_parse_prompt(call, &o, &why) == ERR_NONE &&
+        options_select_events(&o, ui->now_ms, &to, &why)) {
+        view_stack_open_target(ui, &to);
+    } else {
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+    }
+}
+
 void prompt_options_consume(struct ui *ui, const struct command_call *call)
 {
     char topic[ACTION_TOPIC_BYTES];

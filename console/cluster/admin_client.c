@@ -395,6 +395,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_LINKS,
         WIRE_LIST_BLOCKED_PRINCIPALS,
         WIRE_LIST_DELETED_TOPICS,
+        WIRE_DESCRIBE_HISTORY,
         WIRE_DESCRIBE_SET_ASIDE,
         WIRE_READ_SET_ASIDE,
         WIRE_DESCRIBE_STATISTICS,
@@ -590,6 +591,13 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
     cluster_send(cluster_for(a, target, forwarding_slot(a, request->api_key)), target, request,
                  now_ms(a));
     arm_timer(a);
+}
+
+const struct cluster_node *admin_client_controllers(const struct admin_client *a, size_t *count)
+{
+    *count = 0;
+    return cluster_uses_controller_endpoints(a->cluster) ? cluster_brokers(a->cluster, count)
+                                                         : NULL;
 }
 
 bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active)

@@ -50,6 +50,9 @@ void admin_client_set_read_only(struct admin_client *a);
 /* Returns true if the client is bootstrapped from controllers (KIP-919). Sets *active to the active
  * controller's id, or -1. */
 bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active);
+/* Returns those controllers, or none if the client uses brokers. The next response invalidates
+ * them. */
+const struct cluster_node *admin_client_controllers(const struct admin_client *a, size_t *count);
 /* Returns the cluster's id, or NULL before any broker or controller has responded. */
 const char *admin_client_cluster_id(const struct admin_client *a);
 /* Returns true if a connection to `broker` is ready. */

@@ -127,6 +127,9 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         poll_probe_fenced_brokers(p);
         poll_request_log_ends(p, false);
         poll_request_groups(p);
+        if (p->scope.history != NULL) {
+            p->scope.history(p);
+        }
         poll_request_tiering(p);
         poll_request_links(p);
         poll_request_set_aside(p); /* The policies decide whether the items are needed. */

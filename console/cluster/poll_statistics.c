@@ -106,7 +106,9 @@ static int32_t wanted_sections(const struct poll *p)
     bool shows_backups =
         poll_part_in_scope(p, MODEL_RESTORES) && poll_part_in_scope(p, MODEL_OFFSETS);
     int32_t sections =
-        poll_part_in_scope(p, MODEL_LOG_DIRS) || shows_backups ? STATISTICS_BROKER : 0;
+        poll_part_in_scope(p, MODEL_LOG_DIRS) || shows_backups || p->scope.history != NULL
+            ? STATISTICS_BROKER
+            : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_CLIENTS : 0;

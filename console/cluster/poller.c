@@ -271,6 +271,7 @@ static void publish(struct poll *p)
     poll_read_identities(p);
     poll_review_healing(p);
     done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
+    done->timeline = timeline_ref(history_poll_merge(&p->history, done));
     if (p->connect != NULL) {
         connect_poller_apply(p->connect, done, false);
     }
@@ -737,6 +738,7 @@ void poll_free(struct poll *p)
     transaction_scan_free(&p->transactions.scan);
     offset_sampling_free(&p->sampling);
     poll_statistics_free(&p->statistics);
+    history_poll_free(&p->history);
     mem_free(p->listed);
     mem_free(p->late);
     mem_free(p->sent_to);

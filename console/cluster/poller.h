@@ -26,9 +26,9 @@
 #pragma once
 
 #include "console/model/model.h"
+#include "console/model/text_format.h"
 
 struct uv_loop_s;
-struct poll;
 struct connection_options;
 struct settings;
 
@@ -87,6 +87,8 @@ enum connect_detail {
     CONNECT_PLUGINS
 };
 
+struct poll;
+
 /* The data to poll. Zero-initialize it; the add functions copy names. */
 struct poll_scope {
     unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
@@ -115,6 +117,9 @@ struct poll_scope {
     bool all_dir_contents; /* The same for every broker. */
     bool current_damage;   /* Read all log directories often, to follow their damaged ranges. */
     bool topic_settings;   /* Poll the config overrides of every topic. */
+    void (*history)(struct poll *p); /* NULL, or set by poll_scope_add_history(). */
+    /* The topic, or "group " and the group, whose events the nodes must identify, or "". */
+    char history_selection[TEXT_MAX];
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
     bool broken_links;        /* Read the links that do not work, even without MODEL_QUORUM or with
@@ -134,6 +139,7 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
 void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,
                                    const char *name);
 void poll_scope_add_loggers(struct poll_scope *w, int32_t broker);
+void poll_scope_add_history(struct poll_scope *w); /* Reads the nodes' histories. */
 void poll_scope_free(struct poll_scope *w);
 
 struct poll_events {

@@ -8,6 +8,7 @@
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/responses/client_tracker.h"
+#include "console/cluster/responses/history.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/transaction_scan.h"
 
@@ -115,6 +116,7 @@ struct poll {
     struct offset_sampling sampling;
     struct rotation group_rotation;
     struct statistics_poll statistics;
+    struct history_poll history;
     struct group_listing listing;
     struct transaction_poll transactions;
     struct refusal refusals[REFUSABLE_APIS];

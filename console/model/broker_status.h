@@ -80,6 +80,10 @@ struct broker_status {
     const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
     const char *description_error; /* Why it cannot write the cluster's description, or NULL. */
     enum tiering_skip tiering_skip;
+    int64_t history_sequence; /* Of the broker's newest event. */
+    int64_t loss_count;       /* The losses of records that no operator has acknowledged. */
+    int64_t loss_ms;          /* The time and the description of the newest one, or 0 and NULL. */
+    const char *loss_text;
     /* The ids of the nodes whose clocks the broker knows to be in doubt. */
     int32_t doubted_clocks[BROKER_MAX_CLOCKS];
     int32_t doubted_clock_count;

@@ -9,6 +9,7 @@
 #include "console/model/connect.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
+#include "console/model/timeline.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
  * poll. Further changes are summarized in one event. */
@@ -20,6 +21,8 @@ struct comparison {
     const struct model *before;
     struct model *after;
     int added;
+    bool has_history;  /* A node reports the changes of brokers, leaders, ISRs and the quorum. */
+    bool has_requests; /* Every node reports the requests that changed a topic. */
     int counts[CHANGE_KINDS];
     /* The severity of each summary event: the worst among the changes that it summarizes. */
     enum model_health unlisted_severity[CHANGE_KINDS];
@@ -66,7 +69,8 @@ static void compare_brokers(struct comparison *c)
     char name[32];
     FOR_EACH(b, c->after->brokers, c->after->broker_count) {
         const struct model_broker *previous = model_find_broker(c->before, b->id);
-        if (strcmp(broker_state(previous), broker_state(b)) != 0) {
+        bool is_reported = c->has_history && (previous == NULL || !previous->alive || !b->alive);
+        if (!is_reported && strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
             add_event(c,
                       strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
@@ -164,6 +168,9 @@ static bool same_ids(const struct model_partition *a, const struct model_partiti
 
 static bool should_list(struct comparison *c, enum change kind, enum model_health severity)
 {
+    if (c->has_history && kind != CHANGE_MOVE) {
+        return false;
+    }
     if (c->counts[kind]++ < MAX_LISTED) {
         return true;
     }
@@ -237,22 +244,31 @@ static const struct model_topic *next_topic(const struct model *m, int *next, co
     return t;
 }
 
+static void add_topic_event(struct comparison *c, const char *topic, const char *what)
+{
+    if (!c->has_requests) {
+        add_event(c, MODEL_HEALTH_OK, topic, "%s", what);
+    }
+}
+
 static void compare_topics(struct comparison *c)
 {
     int next = 0;
     FOR_EACH(t, c->after->topics, c->after->topic_count) {
         const struct model_topic *previous = next_topic(c->before, &next, t->name);
         if (previous == NULL || !uuid_equal(&previous->id, &t->id)) {
-            add_event(c, MODEL_HEALTH_OK, t->name,
-                      previous == NULL ? "created with partition count %s"
-                                       : "recreated with partition count %s",
-                      TEXT_COUNT(t->partition_count));
+            add_topic_event(c, t->name,
+                            TEXT_FORMAT("%s with partition count %s",
+                                        previous == NULL ? "created" : "recreated",
+                                        TEXT_COUNT(t->partition_count)));
             continue;
         }
         if (previous->partition_count != t->partition_count && previous->error == NULL &&
             t->error == NULL) {
-            add_event(c, MODEL_HEALTH_OK, t->name, "partitions %s -> %s",
-                      TEXT_COUNT(previous->partition_count), TEXT_COUNT(t->partition_count));
+            add_topic_event(c, t->name,
+                            TEXT_FORMAT("partitions %s -> %s",
+                                        TEXT_COUNT(previous->partition_count),
+                                        TEXT_COUNT(t->partition_count)));
         }
         FOR_EACH(p, t->partitions, t->partition_count) {
             const struct model_partition *old = model_partition_of(previous, p->partition);
@@ -265,7 +281,7 @@ static void compare_topics(struct comparison *c)
     for (int i = 0; i < c->before->topic_count; i++) {
         const char *name = c->before->topics[i].name;
         if (next_topic(c->after, &next, name) == NULL) {
-            add_event(c, MODEL_HEALTH_OK, name, "deleted");
+            add_topic_event(c, name, "deleted");
         }
     }
 }
@@ -367,7 +383,8 @@ static void compare_quorum(struct comparison *c)
     const struct model_quorum *q = &c->after->quorum;
     char from[16];
     char to[16];
-    if (c->before->parts[MODEL_QUORUM].read_ms != 0 && previous->leader != q->leader) {
+    if (!c->has_history && c->before->parts[MODEL_QUORUM].read_ms != 0 &&
+        previous->leader != q->leader) {
         add_event(c, q->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK,
                   "quorum", "leader %s -> %s", broker_name(previous->leader, from),
                   broker_name(q->leader, to));
@@ -378,6 +395,8 @@ void events_compare(const struct model *before, struct model *draft)
 {
     ASSERT(before->frozen && !draft->frozen);
     struct comparison c = {.before = before, .after = draft};
+    c.has_history = timeline_count_sources(draft, HISTORY_READ) > 0;
+    c.has_requests = c.has_history && timeline_count_sources(draft, HISTORY_NOT_OFFERED) == 0;
     if (before->parts[MODEL_CLUSTER].read_ms == 0 || draft->parts[MODEL_CLUSTER].read_ms == 0) {
         return;
     }

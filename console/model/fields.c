@@ -40,10 +40,12 @@ static void prepare(struct field_table *t)
         if (f->kind == FIELD_DERIVED) {
             continue;
         }
-        ASSERT(f - t->rows < FIELD_MAX_ROWS && f->tag < FIELD_MAX_ROWS);
+        ASSERT(t->deep_row_count < FIELD_MAX_ROWS && f->tag < FIELD_MAX_ROWS);
         t->by_tag[f->tag] = f->tag != 0 ? f : NULL;
         t->max_tag = MAX(f->tag, t->max_tag);
-        t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << (f - t->rows);
+        if (f->kind >= FIELD_LOCAL) {
+            t->deep_rows[t->deep_row_count++] = f;
+        }
         const void *child = f->of == NULL ? NULL : fields_initial(f->of);
         for (int i = 0; i < f->length; i++) {
             void *at = (char *)t->initial + f->offset + i * f->size;
@@ -117,8 +119,8 @@ static void copy_field(struct copier *c, const struct field *f, void *object)
 static void copy_structs(struct copier *c, const struct field_table *t, char *items, int count)
 {
     for (char *object = items; count > 0; count--, object += t->size) {
-        for (uint64_t rows = t->deep_rows; rows != 0; rows &= rows - 1) {
-            const struct field *f = &t->rows[__builtin_ctzll(rows)];
+        for (int row = 0; row < t->deep_row_count; row++) {
+            const struct field *f = t->deep_rows[row];
             void *at = object + f->offset;
             if (f->kind == FIELD_LOCAL) {
                 memcpy(at, (const char *)t->initial + f->offset, (size_t)f->size * f->length);

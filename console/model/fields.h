@@ -99,7 +99,8 @@ struct field_table {
     bool is_prepared;                           /* fields_initial() has set the rest. */
     const struct field *by_tag[FIELD_MAX_ROWS]; /* NULL for an unused tag. */
     int max_tag;
-    uint64_t deep_rows; /* One bit for each row from FIELD_LOCAL on. */
+    const struct field *deep_rows[FIELD_MAX_ROWS]; /* Those of the kinds from FIELD_LOCAL on. */
+    int deep_row_count;
 };
 
 extern struct field_table backlog_fields, backup_fields, catalog_partition_fields,

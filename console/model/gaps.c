@@ -8,6 +8,7 @@
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/shared_topics.h"
+#include "console/model/timeline.h"
 
 struct search {
     const struct model *m;
@@ -217,6 +218,16 @@ static void check_links(struct search *s)
     }
 }
 
+static void check_history(struct search *s)
+{
+    char text[TEXT_MAX];
+    /* add_gap() ignores an empty text. */
+    add_gap(s, GAP_INCOMPLETE, "%s", timeline_describe_sources(s->m, HISTORY_UNREAD, text));
+    add_gap(s, GAP_INCOMPLETE, "%s", timeline_describe_sources(s->m, HISTORY_MISSING, text));
+    add_gap(s, GAP_NOT_CHECKED, "%s", timeline_describe_sources(s->m, HISTORY_NOT_OFFERED, text));
+    add_gap(s, GAP_NOT_CHECKED, "%s", timeline_describe_start(s->m, s->scope->from_ms, text));
+}
+
 struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
 {
     struct search s = {.m = m, .scope = scope};
@@ -241,6 +252,9 @@ struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
     }
     if ((scope->parts & 1u << MODEL_LINKS) != 0) {
         check_links(&s);
+    }
+    if ((scope->needs & NEEDS_HISTORY) != 0) {
+        check_history(&s);
     }
     if ((scope->needs & NEEDS_CLIENTS) != 0) {
         check_clients(&s);

@@ -14,7 +14,8 @@ enum gap_need {
     NEEDS_REPLICAS = 1 << 3, /* A response from each broker that has replicas. */
     NEEDS_ALL_BROKERS = 1 << 4,
     NEEDS_DAMAGE = 1 << 5,
-    NEEDS_CLIENTS = 1 << 6
+    NEEDS_CLIENTS = 1 << 6,
+    NEEDS_HISTORY = 1 << 7
 };
 
 struct gap_scope {
@@ -23,7 +24,8 @@ struct gap_scope {
     /* If one of these is set, failures that do not affect that object are no gaps. */
     const char *topic;
     const char *group;
-    int32_t broker; /* Or MODEL_NO_BROKER. */
+    int32_t broker;  /* Or MODEL_NO_BROKER. */
+    int64_t from_ms; /* For NEEDS_HISTORY: the start of the listing, or 0. */
 };
 
 enum gap_kind { GAP_INCOMPLETE, GAP_NOT_CHECKED, GAP_KINDS };

@@ -15,6 +15,7 @@
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 #include "console/model/client_failures.h"
+#include "console/model/time_format.h"
 #include "console/model/transactions.h"
 
 #define QUOTE(text)    #text
@@ -188,6 +189,33 @@ static void describe_failures(const struct model *m, struct model_cause *out)
     if (f != NULL) {
         client_failure_describe(m, f, health_condition_of(client_failure_condition(f))->advice,
                                 out);
+    }
+}
+
+/* The last report of a broker that is down cannot be acknowledged. It counts on its return. */
+static bool reports_losses(const struct model_broker *b)
+{
+    return b->alive && broker_status_of(b)->loss_count > 0;
+}
+
+static void describe_losses(const struct model *m, struct model_cause *out)
+{
+    const struct broker_status *newest = NULL;
+    int64_t most = 0;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct broker_status *s = broker_status_of(b);
+        if (reports_losses(b)) {
+            newest = newest == NULL || s->loss_ms > newest->loss_ms ? s : newest;
+            most = MAX(most, s->loss_count);
+        }
+    }
+    ASSERT(newest != NULL);
+    text_add(out->what, "loss of records");
+    if (newest->loss_text != NULL) {
+        text_add(out->what, " at %s",
+                 time_format_near(newest->loss_ms, model_now_ms(m), TEXT_BUFFER));
+        text_add(out->symptoms, "%s%s", newest->loss_text,
+                 most > 1 ? TEXT_FORMAT(" (the last of %s reports)", TEXT_COUNT(most)) : "");
     }
 }
 
@@ -704,9 +732,18 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .no_alert = "No metric has the advised replication factor."},
     [MODEL_REASON_LOST_RECORDS] = {
         .key = "records_lost", .severity = MODEL_HEALTH_CRITICAL,
-        .what = "unclean elections",
-        .cause = "a new leader may lack acknowledged records",
-        .advice = "see: barnabas set-aside list",
+        .what = "brokers that report lost records",
+        .cause = "an unclean election or skipped damage removed records that producers had written",
+        .advice = "see `barnabas cluster list-events`, tell the topic's owner, then run: "
+            "barnabas cluster acknowledge-losses",
+        .view = "events", .unfiltered = true,
+        .of_broker = reports_losses, .describe = describe_losses,
+        .alerts[1] = {.name = "BarnabasRecordsLost",
+            .expr = "barnabas_unacknowledged_losses > 0",
+            .summary = "{{ $labels.instance }} reports lost records.",
+            .runbook = "`barnabas cluster list-events` names the partitions, the offsets and where "
+                "the records are set aside. The alert lasts until an operator runs "
+                "`barnabas cluster acknowledge-losses`."},
         .alerts[0] = {.name = "BarnabasUncleanElection",
             .expr = "increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) "
                 "> 0",

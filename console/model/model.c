@@ -6,6 +6,7 @@
 #include "console/model/fields.h"
 #include "console/model/group_type.h"
 #include "console/model/connect.h"
+#include "console/model/timeline.h"
 
 struct model *model_new(void)
 {
@@ -39,6 +40,7 @@ void model_unref(const struct model *m)
     if (--u.own->refs == 0) {
         struct arena arena = u.own->arena;
         model_unref(m->base);
+        timeline_unref(m->timeline);
         mem_free(u.own);
         arena_free(&arena);
     }

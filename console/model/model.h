@@ -544,13 +544,6 @@ struct model_feature {
     int32_t max_level;
 };
 
-/* A change detected between two consecutive cluster snapshots. */
-struct model_event {
-    int64_t at_ms; /* The time of the poll that detected the change. */
-    enum model_health severity;
-    const char *object; /* For example "orders-3", "broker 2" or "group g". */
-    const char *what;   /* For example "leader 1 -> 2, epoch 5 -> 6". */
-};
 enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
 
 enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_POLICY, SECURITY_KINDS };
@@ -670,10 +663,16 @@ struct model {
     int64_t spark_bytes[MODEL_SPARK_POINTS];
     int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
     int spark_count;
-    /* Recent cluster changes, newest first and at most MODEL_MAX_EVENTS. Within one poll, broker
-     * events precede the partition events that they cause. */
+    /* The changes between snapshots that no node reports, newest first and at most
+     * MODEL_MAX_EVENTS. Within one poll, broker events precede the partition events that they
+     * cause. */
     struct model_event *events;
     int event_count;
+    struct timeline *timeline; /* A reference, which a copy lacks, or NULL. See timeline.h. */
+    struct history_source *history_sources;
+    int history_source_count;
+    struct model_event *recorded_events; /* The part of the timeline that is in a recording. */
+    int recorded_event_count;
     int64_t first_ms; /* When the console first polled this cluster, or 0. */
     bool loading;     /* The first poll is still in progress. */
     /* When each health condition was first seen, or 0 if it does not hold. */

@@ -305,3 +305,12 @@ const char *text_plural(int64_t count)
 {
     return count == 1 ? "" : "s";
 }
+
+void text_append_sanitized(struct bytes *out, const char *s)
+{
+    while (*s != '\0') {
+        size_t size = utf8_prefix_size(s, strnlen(s, TEXT_MAX), TEXT_MAX / 2);
+        bytes_printf(out, "%s", TEXT_SAFE(TEXT_FORMAT("%.*s", (int)size, s)));
+        s += MAX(size, 1);
+    }
+}

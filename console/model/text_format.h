@@ -44,6 +44,8 @@ enum text_align {
 char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MAX]);
 /* Sanitizes `s` without padding it. The result is truncated to fit `out`. */
 char *text_sanitize(const char *s, char out[TEXT_MAX]);
+/* Sanitizes a text of any length, and appends it without a NUL. */
+void text_append_sanitized(struct bytes *out, const char *s);
 /* Returns the longest suffix of `s` that fits in `cells` cells. */
 const char *text_suffix(const char *s, int cells);
 

@@ -160,3 +160,12 @@ char *time_format_utc(int64_t at_ms, char out[TEXT_MAX])
     text_add(out, ".%03d", (int)(at_ms % 1000));
     return out;
 }
+
+char *time_format_near(int64_t at_ms, int64_t near_ms, char out[TEXT_MAX])
+{
+    const char *full = time_format_local(at_ms, TEXT_BUFFER);
+    size_t date_size = strcspn(full, " ");
+    bool is_same_day = strncmp(full, time_format_local(near_ms, TEXT_BUFFER), date_size) == 0;
+    size_t skipped = is_same_day ? date_size + 1 : strlen("2026-");
+    return text_format(out, "%s", full[date_size] == '\0' ? full : full + skipped);
+}

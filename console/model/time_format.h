@@ -16,5 +16,7 @@
 bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms);
 /* Formats local time as "2026-12-18 14:30:05", or a placeholder if the time is unknown. */
 char *time_format_local(int64_t at_ms, char out[TEXT_MAX]);
+/* Formats local time as "14:30:05" on the day of `near_ms`, and otherwise as "12-18 14:30:05". */
+char *time_format_near(int64_t at_ms, int64_t near_ms, char out[TEXT_MAX]);
 /* Formats UTC as "2026-12-18T13:30:05.000", the form that Apache Kafka's tools accept. */
 char *time_format_utc(int64_t at_ms, char out[TEXT_MAX]);

@@ -32,7 +32,7 @@ static const struct key_binding table[] = {
      0},
     {INPUT_VIEW_5, "groups", "list consumer groups with their members and lag", {'5'}, 0},
     {INPUT_VIEW_6, "quorum", "show the metadata quorum", {'6'}, 0},
-    {INPUT_VIEW_7, "events", "list cluster changes since the console started", {'7'}, 0},
+    {INPUT_VIEW_7, "events", "list all events, or those of the broker, topic or group", {'7'}, 4},
     {INPUT_VIEW_8, "reassignments", "list partition reassignments in progress", {'8'}, 0},
     {INPUT_VIEW_9, "configs", "compare configs across all brokers", {'9'}, 0},
     {INPUT_VIEW_0, "log dirs", "list the brokers' log directories and free space", {'0'}, 0},

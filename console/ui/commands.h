@@ -45,6 +45,8 @@ void prompt_commands_refresh(struct ui *ui, const struct command_call *call);
 void prompt_commands_help(struct ui *ui, const struct command_call *call);
 void prompt_commands_quit(struct ui *ui, const struct command_call *call);
 
+/* Opens a view, or shows a message if that view is unavailable during playback. */
+void view_stack_open_target(struct ui *ui, const struct view_target *to);
 /* Opens the what-if view; see outage_select() for the arguments. */
 void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes);
 

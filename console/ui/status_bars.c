@@ -325,6 +325,7 @@ static const struct key_binding *next_hint(const struct view *v, const struct ke
     for (const struct key_binding *b = table; b < table + count; b++) {
         if (b->hint > 0 && view_supports_key(v->ops, b->input) &&
             (b->input != INPUT_TRANSACTIONS || view_blocking_transaction(v) != NULL) &&
+            (b->input != INPUT_VIEW_7 || view_select_events(v, &(struct view_target){0})) &&
             (after == NULL || precedes(v, after, b)) && (next == NULL || precedes(v, b, next))) {
             next = b;
         }

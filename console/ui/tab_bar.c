@@ -68,6 +68,11 @@ bool tab_bar_handle_key(struct ui *ui, enum input input)
         view_stack_push(ui, &VIEW_TARGET(VIEW_TRANSACTION, .transaction = blocking->name));
         return true;
     }
+    struct view_target events;
+    if (input == INPUT_VIEW_7 && view_select_events(ui_view(ui), &events)) {
+        view_stack_push(ui, &events);
+        return true;
+    }
     enum view_id current = ui_view(ui)->id;
     if ((input == INPUT_SECURITY || input == INPUT_NEXT_TAB) && current >= VIEW_USERS &&
         current < VIEW_CERTIFICATES) {

@@ -8,8 +8,6 @@
 void view_stack_push(struct ui *ui, const struct view_target *to);
 /* Opens view `id` without restricting it to one topic, group or broker. */
 void view_stack_open(struct ui *ui, enum view_id id);
-/* Opens a view, or shows a message if that view is unavailable during playback. */
-void view_stack_open_target(struct ui *ui, const struct view_target *to);
 /* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
 /* Opens the what-if view for the marked brokers, or else for the selected one. */

@@ -33,13 +33,18 @@ static struct view *screen_for(struct ui *ui, const struct view_target *to)
     return ui->screens[to->id];
 }
 
+static bool is_unscoped(const struct view_target *to)
+{
+    return to->topic == NULL && to->group == NULL && to->transaction == NULL &&
+           to->command == NULL && to->client == NULL && to->change == NULL && to->rack == NULL &&
+           to->nodes == NULL && to->subject == NULL && to->connector == NULL &&
+           to->broker == MODEL_NO_BROKER && to->reason == MODEL_REASON_NONE &&
+           to->events.from_ms == 0 && to->events.to_ms == 0;
+}
+
 void view_stack_push(struct ui *ui, const struct view_target *to)
 {
-    bool unscoped = to->topic == NULL && to->group == NULL && to->transaction == NULL &&
-                    to->command == NULL && to->client == NULL && to->change == NULL &&
-                    to->rack == NULL && to->nodes == NULL && to->subject == NULL &&
-                    to->connector == NULL && to->broker == MODEL_NO_BROKER &&
-                    to->reason == MODEL_REASON_NONE;
+    bool unscoped = is_unscoped(to);
     bool kept = unscoped && to->id < VIEW_NAMED_COUNT;
     if (kept ? ui_view(ui) == ui->screens[to->id]
              : unscoped && ui_view(ui)->id == to->id && ui_view(ui)->scope.topic == NULL) {

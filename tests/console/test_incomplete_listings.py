@@ -14,7 +14,7 @@ from tests.support.programs import BARNABAS
 
 OF_GROUP = {'group describe readers', 'group list-members readers', 'group list-tasks readers', 'group describe-topology readers'}
 ALL_LAGS = {'cluster describe', 'topic list', 'group list'}
-ALL_GROUPS = ALL_LAGS | {'client list', 'transaction list', 'cluster list-events'}
+ALL_GROUPS = ALL_LAGS | {'client list', 'transaction list'}
 PARTITIONS = {'cluster describe', 'topic list', 'partition list', 'topic describe orders', 'broker describe 3'}
 LOG_DIRS = {'broker list-dirs', 'partition list-damage', 'cluster list-certificates'}
 BROKER_CONFIGS = {'cluster describe-config', 'broker describe-config 3', 'broker list-loggers 3'}
@@ -23,7 +23,7 @@ UNAFFECTED = {'topic describe first', 'topic describe-config orders', 'group des
               'cluster list-features'}
 LISTINGS = OF_GROUP | ALL_GROUPS | SIZES | BROKER_CONFIGS | UNAFFECTED
 # The mock has no APIs or objects for these, or they do not read one cluster's state. Tests with real brokers cover them.
-OTHERS = {'cluster list', 'cluster list-links', 'change list', 'change describe', 'subscription list', 'topic describe-schema', 'transaction describe',
+OTHERS = {'cluster list', 'cluster list-links', 'cluster list-events', 'change list', 'change describe', 'subscription list', 'topic describe-schema', 'transaction describe',
           'user list', 'user list-blocked', 'schema list', 'schema describe', 'connector list', 'connector describe', 'client list-failures',
           'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list-deleted', 'set-aside list'}
 FORMATS = 'table', 'json', 'csv'

@@ -321,6 +321,7 @@ ACTIONS = {
     'topic adopt': Elsewhere('tests/integration/test_lost_metadata.py'),
     'backup purge': Elsewhere('tests/integration/test_recovery_points.py'),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
+    'cluster acknowledge-losses': Elsewhere('tests/console/test_timeline.py'),
     'set-aside purge': Elsewhere('tests/console/test_set_aside.py'),
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
     'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),

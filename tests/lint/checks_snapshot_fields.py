@@ -25,7 +25,7 @@ def kinds_for(c_type):
     if c_type == "const char *":
         return {"TEXT", "NAME"}
     if c_type.endswith("*"):  # A pointer to const refers to another part of the snapshot.
-        return {"BYTES"} if c_type.startswith("const") else {"OPTIONAL", "LIST"}
+        return {"BYTES"} if c_type.startswith("const") else {"OPTIONAL", "LIST", "LOCAL"}
     if c_type.startswith("struct"):
         return {"BYTES"} if c_type == "struct uuid" else {"STRUCT", "LOCAL"}
     if c_type == "bool":

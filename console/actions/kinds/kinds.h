@@ -58,6 +58,8 @@ extern const struct action_ops action_spread;
 /* broker_restore.c */
 extern const struct action_ops action_restore;
 
+/* acknowledge_losses.c */
+extern const struct action_ops action_acknowledge_losses;
 /* broker_unregister.c */
 extern const struct action_ops action_unregister;
 

@@ -1,6 +1,7 @@
 #include "console/cluster/responses/broker_statistics.h"
 
 #include "common/wire/messages/describe_statistics.h"
+#include "console/cluster/responses/history.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/client_failures.h"
@@ -201,6 +202,20 @@ static void read_identity(struct model *draft, struct broker_status *s,
                               (int)MIN(from->version.size, MAX_VERSION_BYTES), from->version.data);
 }
 
+static void read_history_status(struct model *draft, struct broker_status *s,
+                                const struct describe_statistics_response_broker *r)
+{
+    bool has_losses = r->losses != NULL && r->losses->count > 0;
+    bool has_text = has_losses && r->losses->text.size > 0;
+    s->history_sequence = r->history_sequence;
+    s->loss_count = has_losses ? MIN(r->losses->count, INT32_MAX) : 0;
+    s->loss_ms = has_text ? history_clamp_time(r->losses->time_ms) : 0;
+    s->loss_text = has_text
+                       ? arena_printf(&draft->arena, "%.*s", MIN(r->losses->text.size, TEXT_MAX),
+                                      r->losses->text.data)
+                       : NULL;
+}
+
 void apply_broker_statistics(struct model *draft, struct model_broker *b,
                              const struct describe_statistics_response *r, int64_t now_ms)
 {
@@ -230,6 +245,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     s->sees_other_history = r->broker->sees_other_history;
     read_pauses(draft, b, r, now_ms);
     read_client_failures(draft, b, r->broker, now_ms);
+    read_history_status(draft, s, r->broker);
     find_blocked_dirs(draft, b, r->broker);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);

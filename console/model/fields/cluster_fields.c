@@ -7,6 +7,7 @@
 #include "console/model/group_causes.h"
 #include "console/model/links.h"
 #include "console/model/throughput.h"
+#include "console/model/timeline.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
 {
@@ -148,17 +149,45 @@ static struct field_table part_fields = TABLE(
 );
 #undef OWNER
 
+static struct field_table history_source_fields = OPAQUE(struct history_source);
+
 #define OWNER struct model_event
 GETTER(get_event_severity, model_health_name(it->severity))
 GETTER(get_event_age, model_now_ms(m) - it->at_ms)
+GETTER(get_event_kind, it->id == 0 ? "observed" : it->incident == NULL ? "incident"
+                                                : history_kind_info(it->kind)->name)
+GETTER(get_event_node, it->id == 0 ? MODEL_NO_BROKER : it->node)
+GETTER(get_event_count, it->incident == NULL ? 1 : it->count)
+GETTER(get_incident_time, (it->incident == NULL ? it : it->incident)->at_ms)
+GETTER(get_incident_object, (it->incident == NULL ? it : it->incident)->object)
+GETTER(get_incident_text, (it->incident == NULL ? it : it->incident)->what)
 struct field_table event_fields = TABLE(
-    {1, AT(at_ms), FIELD_TIME, JSON("at_ms", TIME, "The poll that detected the change")},
+    {1, AT(at_ms), FIELD_TIME, JSON("at_ms", TIME, "When it happened, by the console's clock")},
     {2, AT(severity), FIELD_BOUNDED, .max = MODEL_HEALTH_CRITICAL, .get = get_event_severity,
         JSON("severity", TEXT, "As `verdict` in [cluster describe](#cluster-describe)")},
     /* redact.c finds the names in this field. */
     {3, AT(object), FIELD_NAME, PUBLIC, OUTPUT("object", TEXT, "object", "Such as `orders-3`")},
     {4, AT(what), FIELD_NAME, PUBLIC, OUTPUT("description", TEXT, "event", "The change")},
     {DERIVED(get_event_age), COLUMN("age_ms", DURATION, "ago")},
+    {5, AT(id), FIELD_NUMBER},
+    {6, AT(kind), FIELD_NUMBER, .get = get_event_kind, JSON("kind", TEXT,
+        "Such as `node_crashed`, or `observed` for a change between two of the console's polls")},
+    {7, AT(node), FIELD_NUMBER, .get = get_event_node, JSON("node", BROKER, "The node concerned")},
+    {8, AT(count), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY, .get = get_event_count,
+        JSON("count", COUNT, "The partitions, records or occurrences that the event summarizes")},
+    {DERIVED(get_incident_time), JSON("incident_ms", TIME, "When its incident began")},
+    {DERIVED(get_incident_object), JSON("incident_object", TEXT, "The subject of that incident")},
+    {DERIVED(get_incident_text), JSON("incident", TEXT, "The summary of that incident")},
+    {9, AT(reporter), FIELD_NUMBER},
+    {10, AT(partition), FIELD_NUMBER},
+    {11, AT(object_type), FIELD_NUMBER},
+    {12, AT(key), FIELD_NUMBER},
+    {13, AT(node_ms), FIELD_NUMBER},
+    {0, AT(clock_node), FIELD_NUMBER},
+    {0, AT(clock_epoch), FIELD_NUMBER},
+    {0, AT(selected_by), FIELD_TEXT},
+    {0, AT(incident), FIELD_BYTES},
+    {0, AT(next), FIELD_BYTES},
 );
 #undef OWNER
 
@@ -275,6 +304,10 @@ struct field_table model_fields = TABLE(
     {14, ARRAY(spark_ms), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
     {15, AT(spark_count), FIELD_BOUNDED, .max = MODEL_SPARK_POINTS},
     {16, LIST(events, event_count), .of = &event_fields, .max = MODEL_MAX_EVENTS},
+    {27, LIST(recorded_events, recorded_event_count), .of = &event_fields,
+        .max = TIMELINE_RECORDED_EVENTS},
+    {0, LIST(history_sources, history_source_count), .of = &history_source_fields},
+    {0, AT(timeline), FIELD_LOCAL},
     {17, AT(first_ms), FIELD_TIME},
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
     {19, LIST(restores, restore_count), .of = &restore_fields},

@@ -7,6 +7,7 @@
 #include "console/model/fields.h"
 #include "console/model/health_conditions.h"
 #include "console/model/shared_topics.h"
+#include "console/model/timeline.h"
 #include "console/model/topology.h"
 
 enum wire_type { WIRE_NUMBER, WIRE_TRUE, WIRE_BYTES, WIRE_STRUCTS, WIRE_TYPES };
@@ -180,6 +181,7 @@ void recording_encode(const struct model *m, struct bytes *out)
     LOCAL_ARENA(arena);
     struct model recorded = *m;
     struct codec c = {.out = out, .m = &recorded};
+    timeline_select_recorded(m->timeline, &recorded);
     recorded.clients =
         clients_copy(&arena, m->clients, CLIENTS_RECORDED_MAX, CLIENT_PARTITIONS_RECORDED_MAX);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
@@ -406,6 +408,10 @@ enum err recording_decode_partial(const uint8_t *data, size_t size, const struct
     }
     for (int i = 0; i < clients_of(m)->count; i++) {
         clients_name(&m->arena, &m->clients->items[i]);
+    }
+    if (m->recorded_event_count > 0) {
+        m->timeline = timeline_merge(NULL, m->recorded_events, m->recorded_event_count, m,
+                                     TIMELINE_RECORDED_EVENTS);
     }
     m->is_recorded = true;
     model_sort(m);

@@ -5,6 +5,7 @@
 
 #include "console/model/clients.h"
 #include "console/model/fields.h"
+#include "console/model/timeline.h"
 
 struct redactor {
     const struct model *original;
@@ -44,8 +45,8 @@ static void redact_topic(const struct redactor *r, const char **name)
 
 static void redact_struct(const struct redactor *r, const struct field_table *t, void *object)
 {
-    for (uint64_t rows = t->deep_rows; rows != 0; rows &= rows - 1) {
-        const struct field *f = &t->rows[__builtin_ctzll(rows)];
+    for (int row = 0; row < t->deep_row_count; row++) {
+        const struct field *f = t->deep_rows[row];
         int count = 0;
         if (f->of != NULL && f->tag == 0 && f->kind != FIELD_STRUCT) {
             field_set_items(f, object, NULL, 0);
@@ -72,8 +73,8 @@ static void redact_struct(const struct redactor *r, const struct field_table *t,
 static void redact_event(const struct redactor *r, struct model_event *e)
 {
     /* A topic name can itself end in "-3", so only the kind of change identifies a partition. */
-    bool of_partition = strncmp(e->what, "leader ", 7) == 0 || strncmp(e->what, "ISR ", 4) == 0 ||
-                        strncmp(e->what, "replicas ", 9) == 0;
+    bool of_partition = (e->id != 0 && e->partition >= 0) || strncmp(e->what, "leader ", 7) == 0 ||
+                        strncmp(e->what, "ISR ", 4) == 0 || strncmp(e->what, "replicas ", 9) == 0;
     const char *dash = of_partition ? strrchr(e->object, '-') : NULL;
     const char *name = e->object;
     if (starts_with(name, "group ") || starts_with(name, "connector ") ||
@@ -86,15 +87,34 @@ static void redact_event(const struct redactor *r, struct model_event *e)
         name = arena_printf(&r->m->arena, "%.*s", (int)(dash - e->object), e->object);
         redact_topic(r, &name);
         e->object = arena_printf(&r->m->arena, "%s%s", name, dash);
-    } else if (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
-               strcmp(e->object, "partitions") != 0 && strcmp(e->object, "other connectors") != 0) {
+    } else if (e->id != 0 ||
+               (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
+                strcmp(e->object, "partitions") != 0 &&
+                strcmp(e->object, "other connectors") != 0)) {
         redact_topic(r, &e->object);
+    }
+}
+
+/* The text of a node's event can have any name, so only its kind remains. */
+static void redact_timeline(const struct redactor *r)
+{
+    struct model *m = r->m;
+    timeline_select_recorded(r->original->timeline, m);
+    m->recorded_events = arena_dup(&m->arena, m->recorded_events,
+                                   (size_t)m->recorded_event_count * sizeof *m->recorded_events);
+    FOR_EACH_MUTABLE(e, m->recorded_events, m->recorded_event_count) {
+        fields_copy(&m->arena, &event_fields, e);
+        e->what = history_kind_info(e->kind)->name;
+        if (e->object_type != HISTORY_OBJECT_NONE) {
+            redact_event(r, e);
+        }
     }
 }
 
 const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES])
 {
     struct redactor r = {.original = m, .m = model_copy(m), .salt = salt};
+    redact_timeline(&r);
     redact_struct(&r, &model_fields, r.m);
     for (int i = 0; i < r.m->event_count; i++) {
         redact_event(&r, &r.m->events[i]);

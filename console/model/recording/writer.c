@@ -15,6 +15,7 @@
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 #include "console/model/state_directory.h"
+#include "console/model/timeline.h"
 
 enum { CLUSTER_CHANGES_MAX = 16 };
 
@@ -276,7 +277,9 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
  * that has an event or other health conditions. */
 static bool is_due(const struct recorder *r, const struct model *m)
 {
+    const struct timeline *t = timeline_of(m);
     return m->taken_ms - r->last_ms > (int64_t)(r->full.size >> 20) * RECORDING_MS_PER_MIB ||
+           (t->event_count > 0 && t->events[t->event_count - 1].at_ms > r->last_ms) ||
            (m->event_count > 0 && m->events[0].at_ms > r->last_ms) ||
            memcmp(r->counted, m->counted, sizeof r->counted) != 0;
 }

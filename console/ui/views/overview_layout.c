@@ -1,6 +1,7 @@
 /* Divides the window among the overview's panels. */
 
 #include "console/ui/views/overview_internal.h"
+#include "console/model/timeline.h"
 
 enum {
     WIDE_COLUMNS = 120,       /* The hot partition's panel fits beside the brokers. */
@@ -96,7 +97,9 @@ void overview_draw(struct view *v, struct screen *s, struct area area)
         [BUSIEST] = {overview_draw_busiest_line, NULL, 100, brokers.right != overview_draw_busiest,
                      1, 0},
         [EVENTS] = {overview_draw_events, NULL, 100, frame + 1,
-                    MIN(area.rows / 6, frame + v->model->event_count), 0},
+                    MIN(area.rows / 6,
+                        frame + v->model->event_count + timeline_of(v->model)->incident_count),
+                    0},
     };
     share_rows(bands, area.rows);
     for (const struct band *b = bands; b < bands + BAND_COUNT; area.row += b->rows, b++) {

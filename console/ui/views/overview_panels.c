@@ -3,6 +3,7 @@
 
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
+#include "console/model/timeline.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
@@ -276,14 +277,15 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
 
 void overview_draw_events(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
-    struct overview_ranking newest = {.count = MIN(v->model->event_count, OVERVIEW_MAX_RANKED),
-                                      .total = v->model->event_count};
+    int total = v->model->event_count + timeline_of(v->model)->incident_count;
+    struct overview_ranking newest = {.count = MIN(total, OVERVIEW_MAX_RANKED), .total = total};
+    struct timeline_cursor cursor = {0};
     struct column columns[] = {view_column(&view_events, "time", 0),
                                view_column(&view_events, "object", 0),
                                view_column(&view_events, "event", 0)};
     columns[0].title = ""; /* Events need no line of column titles. */
     for (int i = 0; i < newest.count; i++) {
-        newest.top[i].item = &v->model->events[i];
+        newest.top[i].item = timeline_next(v->model, &cursor);
     }
     struct list list = {"Recent events", "No changes seen since the console started", &newest,
                         VIEW_COLUMNS(columns)};

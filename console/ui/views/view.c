@@ -281,6 +281,28 @@ const struct model_transaction *view_blocking_transaction(const struct view *v)
     return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
 }
 
+bool view_select_events(const struct view *v, struct view_target *to)
+{
+    const struct row *row = table_selected(&v->table);
+    *to = VIEW_TARGET(VIEW_EVENTS, .partition = ANY_PARTITION);
+    if (view_is_of_group(v->id)) {
+        to->group = v->scope.group;
+    } else if (v->id == VIEW_PARTITION) {
+        to->topic = v->scope.topic;
+        to->partition = v->scope.partition;
+    } else if (row != NULL && v->id == VIEW_BROKERS) {
+        to->broker = (int32_t)row->id.number;
+    } else if (row != NULL && v->id == VIEW_GROUPS) {
+        to->group = row->id.name;
+    } else if (row != NULL && (v->id == VIEW_TOPICS || v->id == VIEW_PARTITIONS)) {
+        to->topic = row->id.name;
+        to->partition = v->id == VIEW_TOPICS ? ANY_PARTITION : (int32_t)row->id.number;
+    } else {
+        return false;
+    }
+    return true;
+}
+
 const struct key_summary *view_key_summary(const struct view *v)
 {
     return v->model->is_recorded ? NULL : v->keys;
@@ -296,13 +318,20 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.topic != NULL) {
         text_add(out, "%s %s", v->id == VIEW_PARTITION ? "" : " of", TEXT_SAFE(v->scope.topic));
     }
-    if ((v->ops->shows_records || v->id == VIEW_PARTITION) && v->scope.partition != ANY_PARTITION) {
+    if ((v->ops->shows_records || v->id == VIEW_PARTITION ||
+         (v->id == VIEW_EVENTS && v->scope.topic != NULL)) &&
+        v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     const struct view_target *s = &v->scope;
-    const char *const parts[][2] = {
-        {"", s->group},       {"", s->change},     {"", s->client},        {"in ", s->directory},
-        {"", s->transaction}, {"of ", s->subject}, {"for rack ", s->rack}, {"", s->connector}};
+    const char *const parts[][2] = {{v->id == VIEW_EVENTS ? "of group " : "", s->group},
+                                    {"", s->change},
+                                    {"", s->client},
+                                    {"in ", s->directory},
+                                    {"", s->transaction},
+                                    {"of ", s->subject},
+                                    {"for rack ", s->rack},
+                                    {"", s->connector}};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (parts[i][1] != NULL) {
             text_add(out, " %s%s", parts[i][0], TEXT_SAFE(parts[i][1]));

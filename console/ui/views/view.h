@@ -21,7 +21,7 @@
     X(VIEW_PARTITIONS, view_partitions) \
     X(VIEW_GROUPS, view_groups) \
     X(VIEW_QUORUM, view_quorum) \
-    X(VIEW_EVENTS, view_events) /* Changes observed since the console started. */ \
+    X(VIEW_EVENTS, view_events) \
     X(VIEW_REASSIGNMENTS, view_reassignments) \
     X(VIEW_CLIENTS, view_clients) \
     X(VIEW_TRANSACTIONS, view_transactions) \
@@ -60,6 +60,7 @@
     X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
     X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
     X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
+    X(VIEW_INCIDENT, view_incident) /* The events of one row of VIEW_EVENTS. */ \
     X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
     X(VIEW_CONNECTOR, view_connector) \
     X(VIEW_CONNECTOR_OFFSETS, view_connector_offsets) \
@@ -80,11 +81,13 @@ enum view_id {
 };
 /* clang-format on */
 
+enum event_rows { EVENT_ROWS_INCIDENTS, EVENT_ROWS_EVENTS, EVENT_ROWS_BOTH };
+
 /* Identifies a view and the part of the cluster that it shows. Does not own its strings. */
 struct view_target {
     enum view_id id;
     const char *topic; /* Show only this topic, or all topics if NULL. */
-    int32_t partition; /* Used only by VIEW_PARTITION and the message views. */
+    int32_t partition; /* Used only by VIEW_PARTITION, VIEW_EVENTS and the message views. */
     const char *group;
     const char *transaction;
     const char *connector;
@@ -107,6 +110,12 @@ struct view_target {
     bool has_base;
     const char *const *words; /* The arguments of schema check after the subject. */
     int word_count;
+    struct {
+        int64_t from_ms; /* These Unix times are inclusive. 0 means no limit. */
+        int64_t to_ms;
+        enum event_rows rows;
+        int64_t id; /* VIEW_INCIDENT shows the incident of this event. */
+    } events;
 };
 
 /* A target that is not limited to one broker: the view, and any other members by name. */
@@ -282,6 +291,8 @@ enum err view_filter(struct view *v, const char *expression, struct err_text *te
 void view_read_changes(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */
 const struct model_transaction *view_blocking_transaction(const struct view *v);
+/* Returns the events view of the selected broker, topic, partition or group in `to`, or false. */
+bool view_select_events(const struct view *v, struct view_target *to);
 /* Returns the view's key sample, or NULL if there is none or the view shows a recording. */
 const struct key_summary *view_key_summary(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */

@@ -15,6 +15,10 @@ unit_test(test_console_health
   SOURCES test_console_health.c cluster_snapshot_fixture.c
   USES console_model base)
 
+unit_test(test_console_timeline
+  SOURCES test_console_timeline.c
+  USES console_model base)
+
 unit_test(test_console_outage
   SOURCES test_console_outage.c
   USES console_restart console_model base)

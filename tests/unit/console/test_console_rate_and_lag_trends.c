@@ -9,6 +9,7 @@
 #include "console/model/change_events.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/model/time_series.h"
+#include "console/model/timeline.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { TICK_MS = 2000 };

@@ -18,6 +18,7 @@
 #include "console/model/shared_topics.h"
 #include "console/model/recording/recording.h"
 #include "console/app/json_output.h"
+#include "console/model/timeline.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -89,8 +90,8 @@ static const struct model *snapshot_at(int64_t step)
     m->spark[1] = step;
     m->events = arena_array(&m->arena, 1, sizeof *m->events);
     m->event_count = 1;
-    m->events[0] =
-        (struct model_event){m->taken_ms - 5, MODEL_HEALTH_WARNING, "orders-1", "ISR 1,2 -> 1"};
+    m->events[0] = (struct model_event){m->taken_ms - 5, MODEL_HEALTH_WARNING, "orders-1",
+                                        .what = "ISR 1,2 -> 1"};
     model_freeze(m);
     return m;
 }
@@ -443,7 +444,7 @@ static void test_large_snapshots_are_recorded_less_often(void **state)
     struct recorder *r = recorder_new(folder, false);
     const struct model *first = fixture_model();
     struct model_event event = {FIXTURE_NOW_MS + EVENT_STEP * STEP_MS, MODEL_HEALTH_OK, "t",
-                                "deleted"};
+                                .what = "deleted"};
     for (int step = 0; step < 12; step++) {
         struct model *m = model_copy(first);
         m->taken_ms = FIXTURE_NOW_MS + step * STEP_MS;
@@ -545,10 +546,11 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     uint8_t salt[REDACT_SALT_BYTES] = {1};
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
-    struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders-1", "leader 1 -> 2"},
-                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "group audit", "gone"},
-                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "broker 2", "up -> gone"},
-                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "__mine", "deleted"}};
+    struct model_event events[] = {
+        {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders-1", .what = "leader 1 -> 2"},
+        {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "group audit", .what = "gone"},
+        {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "broker 2", .what = "up -> gone"},
+        {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "__mine", .what = "deleted"}};
     m->events = events;
     m->event_count = 4;
     model_freeze(m);

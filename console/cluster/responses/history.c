@@ -1,0 +1,97 @@
+#include "console/cluster/responses/history.h"
+
+enum { MAX_NAMES = 8, MAX_NAME_BYTES = 255, MAX_TEXT_BYTES = 1024 };
+
+#define BOUNDED(text, max_bytes) (int)MIN((text).size, max_bytes), text_or((text).data, "")
+
+int64_t history_clamp_time(int64_t at_ms)
+{
+    return at_ms < 1 ? 1 : MIN(at_ms, INT64_C(1) << 43);
+}
+
+static bool has_one_name(const struct describe_history_response_event *e)
+{
+    return e->name_count == 1 && e->names.count == 1 &&
+           (e->object_type == HISTORY_OBJECT_TOPIC || e->object_type == HISTORY_OBJECT_GROUP);
+}
+
+static const char *format_object(const struct describe_history_response_event *e,
+                                 const struct model *m, struct arena *arena)
+{
+    if (has_one_name(e)) {
+        return arena_printf(arena, "%s%.*s%s",
+                            e->object_type == HISTORY_OBJECT_GROUP ? "group " : "",
+                            BOUNDED(e->names.items[0], MAX_NAME_BYTES),
+                            e->partition < 0 ? "" : TEXT_FORMAT("-%d", (int)e->partition));
+    }
+    bool is_controller =
+        model_find_broker(m, e->node_id) == NULL && timeline_find_source(m, e->node_id) != NULL;
+    return e->node_id < 0 ? "cluster"
+                          : arena_printf(arena, "%s %d", is_controller ? "controller" : "broker",
+                                         (int)e->node_id);
+}
+
+static const char *format_text(const struct describe_history_response_event *e, int32_t reporter,
+                               struct arena *arena)
+{
+    char suffix[TEXT_MAX] = "";
+    int listed = has_one_name(e) ? 0 : MIN(e->names.count, MAX_NAMES);
+    if (e->principal.size > 0) {
+        text_add(suffix, ", by %.*s", BOUNDED(e->principal, MAX_NAME_BYTES));
+    }
+    bool is_log_line = history_kind_info(e->kind)->event_class == HISTORY_CLASS_LOG;
+    if (e->key < 0 && e->node_id >= 0 &&
+        (e->node_id != reporter || (is_log_line && has_one_name(e)))) {
+        text_add(suffix, " (reported by node %d)", (int)reporter);
+    }
+    for (int i = 0; i < listed; i++) {
+        text_add(suffix, "%s%.*s", i == 0 ? " (" : ", ",
+                 BOUNDED(e->names.items[i], MAX_NAME_BYTES));
+    }
+    if (listed > 0) {
+        text_add(suffix, "%s)",
+                 e->name_count > listed ? TEXT_FORMAT(" and %d more", e->name_count - listed) : "");
+    }
+    return arena_printf(arena, "%.*s%s", BOUNDED(e->text, MAX_TEXT_BYTES), suffix);
+}
+
+struct model_event history_event_of(const struct describe_history_response_event *e,
+                                    int32_t reporter, const struct model *m, struct arena *arena)
+{
+    return (struct model_event){.at_ms = history_clamp_time(e->time_ms),
+                                .severity = e->severity >= HISTORY_CRITICAL  ? MODEL_HEALTH_CRITICAL
+                                            : e->severity == HISTORY_WARNING ? MODEL_HEALTH_WARNING
+                                                                             : MODEL_HEALTH_OK,
+                                .object = format_object(e, m, arena),
+                                .what = format_text(e, reporter, arena),
+                                .kind = e->kind,
+                                .node = MAX(e->node_id, MODEL_NO_BROKER),
+                                .reporter = e->key < 0 ? reporter : MODEL_NO_BROKER,
+                                .partition = MAX(e->partition, -1),
+                                .object_type =
+                                    has_one_name(e) ? e->object_type : HISTORY_OBJECT_NONE,
+                                .count = e->count < 0 ? 0 : MIN(e->count, INT64_C(1) << 44),
+                                .key = e->key < 0 ? e->sequence : e->key,
+                                .node_ms = history_clamp_time(e->time_ms),
+                                .clock_node = reporter,
+                                .clock_epoch = INT64_MAX};
+}
+
+struct timeline *history_poll_merge(struct history_poll *h, const struct model *m)
+{
+    struct timeline *old = h->timeline;
+    if (h->pending_count > 0) {
+        h->timeline = timeline_merge(old, h->pending, (int)h->pending_count, m, h->class_limit);
+        timeline_unref(old);
+    }
+    arena_free(&h->arena);
+    h->pending_count = 0;
+    return h->timeline;
+}
+
+void history_poll_free(struct history_poll *h)
+{
+    timeline_unref(h->timeline);
+    arena_free(&h->arena);
+    mem_free(h->pending);
+}

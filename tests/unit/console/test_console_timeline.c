@@ -1,0 +1,121 @@
+/* Merging the nodes' events, and grouping them into incidents. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <time.h>
+
+#include <cmocka.h>
+
+#include "console/model/timeline.h"
+
+#define AT(seconds) (INT64_C(1798686720000) + INT64_C(1000) * (seconds)) /* From 03:12 UTC. */
+
+static struct model_event event(int seconds, enum history_kind kind, int32_t node, int64_t count)
+{
+    static const char *const objects[] = {"cluster", "broker 1", "broker 2", "broker 3"};
+    static int64_t id;
+    return (struct model_event){.at_ms = AT(seconds),
+                                .severity = MODEL_HEALTH_OK,
+                                .object = kind == HISTORY_RECORDS_LOST ? "clicks-0" : objects[node],
+                                .what = "text",
+                                .id = ++id,
+                                .kind = (int32_t)kind,
+                                .node = node,
+                                .reporter = MODEL_NO_BROKER,
+                                .count = count,
+                                .key = seconds,
+                                .node_ms = AT(seconds),
+                                .clock_node = node};
+}
+
+static const struct model no_nodes;
+
+/* The result must not depend on the order of arrival, or on copies. */
+static void check(const char *expected, const struct model_event *events, int count)
+{
+    struct timeline *late =
+        timeline_merge(NULL, events + count / 2, count - count / 2, &no_nodes, 100);
+    struct timeline *t = timeline_merge(late, events, count, &no_nodes, 100);
+    char text[TEXT_MAX] = "";
+    timeline_unref(late);
+    FOR_EACH(incident, t->incidents, t->incident_count) {
+        text_add(text, "[%s %s]", incident->object, incident->what);
+    }
+    assert_string_equal(text, expected);
+    assert_int_equal(t->event_count, count);
+    timeline_unref(t);
+}
+
+#define CHECK(expected, ...)                                                                       \
+    check(expected, (struct model_event[]){__VA_ARGS__},                                           \
+          (int)ARRAY_LENGTH(((struct model_event[]){__VA_ARGS__})))
+
+static void test_a_late_recovery_joins_its_incident(UNUSED void **state)
+{
+    CHECK(
+        "[broker 2 crashed; 41 leaders moved; in sync again at 04:14][cluster text][broker 1 text]",
+        event(0, HISTORY_NODE_CRASHED, 2, 1), event(9, HISTORY_BROKER_FENCED, 2, 1),
+        event(9, HISTORY_LEADERS_MOVED, 2, 40), event(9, HISTORY_ISR_SHRANK, 2, 90),
+        event(10, HISTORY_CONFIG_CHANGE, 0, 1), event(11, HISTORY_LEADERS_MOVED, 2, 1),
+        event(1800, HISTORY_LOG_WARNING, 1, 1), event(3600, HISTORY_NODE_STARTED, 2, 1),
+        event(3601, HISTORY_BROKER_UNFENCED, 2, 1), event(3700, HISTORY_ISR_EXPANDED, 2, 90),
+        event(3720, HISTORY_IN_SYNC, 2, 1));
+}
+
+static void test_a_problem_after_a_recovery_is_another_incident(UNUSED void **state)
+{
+    CHECK("[cluster quorum lost; recovered at 03:12][nodes 1,3 fenced; no recovery recorded]",
+          event(0, HISTORY_QUORUM_LOST, 1, 1), event(1, HISTORY_QUORUM_LOST, 2, 1),
+          event(20, HISTORY_QUORUM_LEADER, 3, 1), event(21, HISTORY_BROKER_FENCED, 1, 1),
+          event(22, HISTORY_BROKER_FENCED, 3, 1), event(23, HISTORY_BROKER_UNFENCED, 3, 1));
+}
+
+static void test_the_losses_of_replicas_are_not_added(UNUSED void **state)
+{
+    CHECK("[clicks-0 at least 500 records lost]", event(0, HISTORY_RECORDS_LOST, 1, 480),
+          event(1, HISTORY_RECORDS_LOST, 2, 500));
+}
+
+static void test_a_time_is_corrected_once(UNUSED void **state)
+{
+    struct history_source source = {.node = 2, .complete_from_ms = 1, .clock_offset_ms = 3600000};
+    struct model m = {.taken_ms = AT(60), .history_sources = &source, .history_source_count = 1};
+    struct model_event events[] = {event(5, HISTORY_QUORUM_LOST, 1, 1),
+                                   event(3600, HISTORY_NODE_CRASHED, 2, 1)};
+    struct timeline *first = timeline_merge(NULL, events, 2, &m, 100);
+    source.clock_offset_ms = 0;
+    struct timeline *t = timeline_merge(first, events, 2, &m, 100);
+    assert_int_equal(t->incident_count, 1);
+    assert_int_equal(t->incidents[0].at_ms, AT(0));
+    timeline_unref(first);
+    timeline_unref(t);
+}
+
+static void test_a_noisy_class_displaces_only_itself(UNUSED void **state)
+{
+    struct model_event events[50];
+    for (int i = 0; i < 50; i++) {
+        events[i] = event(i, i == 0 ? HISTORY_NODE_CRASHED : HISTORY_CLIENT_PROBLEM, 1, 1);
+    }
+    struct model m = {.timeline = timeline_merge(NULL, events, 50, &no_nodes, 10)};
+    assert_int_equal(m.timeline->event_count, 11);
+    assert_int_equal(m.timeline->events[0].kind, HISTORY_NODE_CRASHED);
+    assert_non_null(strstr(timeline_describe_start(&m, 0, TEXT_BUFFER), "03:12:39 are omitted"));
+    assert_string_equal(timeline_describe_start(&m, AT(40), TEXT_BUFFER), "");
+    timeline_unref(m.timeline);
+}
+
+int main(void)
+{
+    setenv("TZ", "UTC", 1);
+    tzset();
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_late_recovery_joins_its_incident),
+        cmocka_unit_test(test_a_problem_after_a_recovery_is_another_incident),
+        cmocka_unit_test(test_the_losses_of_replicas_are_not_added),
+        cmocka_unit_test(test_a_time_is_corrected_once),
+        cmocka_unit_test(test_a_noisy_class_displaces_only_itself),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
