@@ -150,7 +150,7 @@ static void pending_on_response(void *ctx, const struct client_result *result)
         discovery_apply_response(pending->cluster, pending->request.api_key, result->response);
     }
     if (result->response != NULL && pending->request.api_key == WIRE_API_VERSIONS) {
-        link_note_versions(pending->link, result->response);
+        survey_note_versions(pending->link, result->response);
     }
     pending->request.done(pending->request.ctx, result);
     pending_free(pending);
@@ -234,6 +234,11 @@ static void process_waiting(struct cluster *c, int64_t now_ms)
             pending_step(CONTAINER_OF(node, struct pending_request, node), now_ms);
         }
         again = discovery_start(c, now_ms) || c->dirty;
+    }
+    LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
+        if (link->is_surveyed) {
+            link_ensure_connecting(link, now_ms);
+        }
     }
     if (c->needs_any_broker) {
         links_connect_any(c, now_ms);

@@ -148,7 +148,7 @@ int64_t links_next_deadline(const struct cluster *c);
 void links_describe_errors(const struct cluster *c, struct err_text *text);
 
 /* Stores the metadata offset of a node's ApiVersions response. */
-void link_note_versions(struct cluster_link *link, const struct api_versions_response *r);
+void survey_note_versions(struct cluster_link *link, const struct api_versions_response *r);
 
 /* Returns true if a CLUSTER_ANY request must wait until other nodes have been compared with `best`,
  * which is ready. Starts that comparison if it is due. */

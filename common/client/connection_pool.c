@@ -8,7 +8,6 @@
  * with the error of each address. */
 #include "common/base/stagger.h"
 #include "common/client/cluster_internal.h"
-#include "common/wire/messages/api_versions.h"
 
 static void on_send(void *ctx, struct buf *frame);
 static void on_ready(void *ctx);
@@ -91,13 +90,6 @@ static void on_send(void *ctx, struct buf *frame)
     c->transport->send(c->transport_ctx, link->handle, frame);
 }
 
-void link_note_versions(struct cluster_link *link, const struct api_versions_response *r)
-{
-    link->metadata_offset = r->finalized_features_epoch;
-    link->metadata_read_ms = link->cluster->now_ms;
-    link->is_surveyed = false;
-}
-
 static void on_ready(void *ctx)
 {
     struct cluster_link *link = ctx;
@@ -112,7 +104,7 @@ static void on_ready(void *ctx)
     link->error = ERR_NONE;
     link->handshake_ms =
         link->cluster->now_ms - (link->deadline_ms - link->cluster->options.connect_ms);
-    link_note_versions(link, client_conn_versions(link->conn));
+    survey_note_versions(link, client_conn_versions(link->conn));
     link->auth_failed = false;
     link->backoff_ms = 0;
     err_set(&link->why, "%s", "");

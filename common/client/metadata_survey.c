@@ -16,21 +16,27 @@ enum {
     MINORITY_WAIT_MS = 1000 /* A further wait while most of the sample is not even connected. */
 };
 
+void survey_note_versions(struct cluster_link *link, const struct api_versions_response *r)
+{
+    link->metadata_offset = r->finalized_features_epoch;
+    link->metadata_read_ms = link->cluster->now_ms;
+    link->is_surveyed = false;
+}
+
 static void on_versions(void *ctx, const struct client_result *result)
 {
     struct cluster_link *link = ctx;
     link->is_surveyed = false;
     if (result->response != NULL) {
-        link_note_versions(link, result->response);
+        survey_note_versions(link, result->response);
     }
 }
 
-/* Returns true if a new offset has been requested, by a handshake or by a request. */
+/* Returns true if a new offset will come, from a handshake or from a request. */
 static bool request_offset(struct cluster_link *link, int64_t now_ms)
 {
     if (link->state != LINK_READY) {
-        link_ensure_connecting(link, now_ms);
-        return link->state != LINK_IDLE;
+        return now_ms >= link->retry_ms; /* cluster_tick() connects the surveyed links. */
     }
     WIRE_MESSAGE(api_versions_request, body);
     body.client_software_name = wire_str("barnabas");

@@ -45,7 +45,7 @@ def cut_off_broker_3(*settings, software=THIS_BUILD):
     pytest.param(older_release, id='older', marks=pytest.mark.long),
     pytest.param(lambda: KAFKA, id='kafka', marks=pytest.mark.long)])
 def test_a_fenced_bootstrap_broker_is_avoided_and_reported(software):
-    cluster = cut_off_broker_3(software=software())
+    cluster = cut_off_broker_3('broker.session.timeout.ms=4000', 'broker.heartbeat.interval.ms=500', software=software())
     stale = cluster.broker(3).address
     wait_for('broker 3 is fenced', lambda: live_brokers(cluster.broker(1)) == {1, 2})
     assert live_brokers(cluster.broker(3)) == {1, 2, 3}
@@ -125,11 +125,11 @@ def test_a_certificate_for_another_host_is_named(tmp_path):
                           'ssl.keystore.type=PEM', f'ssl.keystore.location={tmp_path}/{name}', 'ssl.truststore.type=PEM',
                           f'ssl.truststore.location={tmp_path}/trusted.pem', 'ssl.endpoint.identification.algorithm=']
     cluster.start()
-    (tmp_path / 'client').write_text(f'security.protocol=SSL\nssl.ca.location={tmp_path}/trusted.pem\n')
+    (tmp_path / 'client').write_text(f'security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={tmp_path}/trusted.pem\n')
     command = f'cluster check --sample 0 --command-config {tmp_path}/client'
     for bootstrap in (cluster.broker(1).address, cluster.broker(2).address + ',' + cluster.broker(1).address):
         status, output = wait_for_output(cluster, bootstrap, command, 'broker 2 is not accessible to this console')
-        assert status == 1 and 'TLS' in output and 'is down' not in output
+        assert status == 1 and 'a name in the certificate' in output and 'is down' not in output
 
 
 def test_a_controller_on_every_interface_registers_its_advertised_address():

@@ -280,7 +280,7 @@ class ConsoleOnAMock(unittest.TestCase):
             listed = json.loads(once(mock, 'brokers', '--format', 'json')[1])
             self.assertEqual([(b['broker'], b['state']) for b in listed], [(1, 'up'), (2, 'up'), (9, 'fenced')])
             done = command(mock, folder, 'cluster', 'check')
-            self.assertEqual((done.returncode, 'broker 9 is down' in done.stdout), (1, True), done.stdout)
+            self.assertEqual((done.returncode, 'broker 9 is running, but fenced' in done.stdout), (1, True), done.stdout)
             done = command(mock, folder, 'broker', 'unregister', '9', '--dry-run')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
