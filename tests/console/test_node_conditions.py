@@ -32,7 +32,7 @@ def await_cause(cluster, key):
     return wait_for(key, lambda: causes(cluster).get(key), seconds=120)
 
 
-def test_the_certificate_of_a_controller(tmp_path):
+def test_the_certificate_of_a_controller(tmp_path, monkeypatch):
     cluster, authority = new_cluster(2), Authority()
     controller = cluster.broker(1)
     controller.settings += [controller.settings[-1] + ',SECURE://127.0.0.1:%d' % free_ports(1)[0], 'controller.listener.names=CONTROLLER,SECURE',
@@ -40,9 +40,11 @@ def test_the_certificate_of_a_controller(tmp_path):
     cause = await_cause(cluster.start(), 'certificate_expiring')
     assert (cause['severity'], cause['description'], cause['commands']) == ('warning', 'node 1 needs a new certificate', [])
     assert 'SECURE expires within 3 day' in cause['symptoms']
-    (tmp_path / 'client').write_text('certificate.warning.days=1\n')
-    assert 'certificate_expiring' not in causes(cluster, '--command-config', str(tmp_path / 'client'))
     assert 'certificate_expiring' not in causes(cluster, '--wait')
+    monkeypatch.setenv('XDG_CONFIG_HOME', str(tmp_path))
+    (tmp_path / 'barnabas').mkdir()
+    (tmp_path / 'barnabas/console.ini').write_text('[late]\nbootstrap.servers = %s\ncertificate.warning.days = 1\n' % cluster.bootstrap)
+    assert 'certificate_expiring' not in causes(cluster, '--context', 'late')
 
 
 @pytest.mark.long

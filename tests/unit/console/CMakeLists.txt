@@ -176,7 +176,7 @@ unit_test(test_console_connector_secrets
 
 unit_test(test_console_conditions
   SOURCES test_console_conditions.c
-  USES console_model secrets base)
+  USES console_model wire secrets base)
 set_source_files_properties(test_console_conditions.c PROPERTIES
   COMPILE_DEFINITIONS SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 

@@ -10,6 +10,7 @@
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
+#include "common/wire/node_conditions.h"
 #include "console/model/advice.h"
 #include "console/model/health_conditions.h"
 
@@ -43,6 +44,19 @@ static void test_rows_are_complete(UNUSED void **state)
                 assert_false(ARRAY_ANY(b, earlier->alerts, count_alerts(earlier),
                                        strcmp(a->name, b->name) == 0));
             }
+        }
+    }
+}
+
+static void test_the_check_can_detect_every_row(UNUSED void **state)
+{
+    /* model_reasons() itself tests the first row, the last row and the quorum. */
+    FOR_EACH(c, first_row() + 1, ROW_COUNT - 2) {
+        if (c != health_condition_of(MODEL_REASON_NO_QUORUM) && c->of_partition == NULL &&
+            c->of_topic == NULL && c->of_broker == NULL && c->of_dir == NULL &&
+            c->of_group == NULL && c->of_voter == NULL && c->count == NULL && c->count_of == NULL &&
+            node_condition_find(c->key) == NULL) {
+            fail_msg("neither the console nor a node detects %s", c->key);
         }
     }
 }
@@ -159,6 +173,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_are_complete),
+        cmocka_unit_test(test_the_check_can_detect_every_row),
         cmocka_unit_test(test_alert_rules_are_current),
         cmocka_unit_test(test_runbook_is_current),
     };
