@@ -31,6 +31,7 @@ static const struct listing {
     {"groups.json", "group list", false},
     {"transactions.json", "transaction list", false},
     {"clients.json", "client list", true},
+    {"client-failures.json", "client list-failures", true},
     {"damage.json", "partition list-damage", true},
     {"healing.json", "healing describe", true},
     {"set-aside.json", "set-aside list", true},

@@ -35,6 +35,7 @@ def bundle(address, path, *options):
     return done.returncode, files, {name: entry for name, entry in index['files'].items() if entry['state'] != 'complete'}
 
 
+@pytest.mark.slow
 def test_a_bundle_has_no_secrets_or_records(tmp_path, request):
     broker = Broker('sasl.enabled.mechanisms=PLAIN', 'sasl.mechanism.inter.broker.protocol=PLAIN', 'inter.broker.listener.name=PLAINTEXT',
                     'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -62,6 +63,7 @@ def test_a_bundle_has_no_secrets_or_records(tmp_path, request):
     run('user', 'create', 'alice', '--new-password-file', tmp_path / 'password')
     run('quota', 'set', 'client=https://me:PLANTED13@app.invalid', 'produce=1MB')
     run('group', 'reset', 'https://me:PLANTED14@group.invalid', 'latest', 'orders')
+    run('broker', 'alter-config', '1', 'listener.name.plaintext.ssl.key.password=PLANTED15')
     run('token', 'create')
     token_id = wait_for('the token', lambda: re.search(r'^(\S{22})\s', run('token', 'list'), re.M))[1]
     token = re.search(r'password="(.+?)"', run('token', 'export', '--', token_id))[1]
@@ -71,7 +73,7 @@ def test_a_bundle_has_no_secrets_or_records(tmp_path, request):
     assert 'me:[hidden]@idp.invalid' in files['nodes/1/settings.txt'] and 'me:[hidden]@group.invalid' in files['groups.json']
     assert '12345678' in files['export.yaml'] and 'barnabas_build_info{version="' in files['nodes/1/metrics.txt']
     assert (status, gaps) == (0, {})
-    assert 'orders' in files['events.json']
+    assert 'orders' in files['events.json'] and 'ssl.key.password' in files['events.json']
 
 
 @pytest.mark.parametrize('fault', [pytest.param(signal.SIGKILL, marks=pytest.mark.slow), pytest.param(signal.SIGSTOP, marks=[pytest.mark.long, pytest.mark.kills])])
@@ -87,6 +89,7 @@ def test_a_bundle_without_a_quorum_has_the_remaining_controller(tmp_path, fault)
     status, files, gaps = bundle(cluster.broker(4).address, tmp_path / 'bundle.tar')
     assert status == 3 and gaps['brokers.json']['state'] == 'incomplete'
     assert {name for name in gaps if name.startswith('nodes/')} == {'nodes/%d/%s.txt' % (n, f) for n in (2, 3) for f in ('metrics', 'settings')}
+    assert 'node 1 started' in files['events.json']
     assert gaps['nodes/2/metrics.txt']['messages']
     assert '\nprocess.roles=controller\n' in files['nodes/1/settings.txt'] and 'node_id="1"' in files['nodes/1/metrics.txt']
 
