@@ -22,7 +22,7 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
 void node_client_free(struct node_client *client);
 /* Does the same as node_client_free(), but the client stays usable and keeps its credentials. */
 void node_client_disconnect(struct node_client *client);
-/* Makes a failed SASL login set *flag instead of logging a warning. `flag` must outlive the client. */
+/* Makes a failed SASL login set *flag instead of logging a warning. The flag is borrowed. */
 void node_client_flag_login_failures(struct node_client *client, bool *flag);
 /* Queues a request. Its body must stay valid until `done` runs, which is never within this call. */
 void node_client_send(struct node_client *client, const struct client_request *request);

@@ -161,14 +161,18 @@ static bool may_have_unseen_consumer(const struct model_group *g)
            !model_known(worst->commit_ms);
 }
 
+static int64_t link_wait_ms(const struct options *o, const struct model *m,
+                            enum model_health health)
+{
+    return o->check_group == NULL && health == MODEL_HEALTH_UNKNOWN ? once_quorum_wait_ms(o, m) : 0;
+}
+
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
     char summary[TEXT_MAX];
     enum model_health health = check(o, m, summary);
     bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
-    int64_t broker_ms = of_cluster                       ? once_broker_sampling_ms(o, m)
-                        : health == MODEL_HEALTH_UNKNOWN ? once_quorum_wait_ms(o, m)
-                                                         : 0;
+    int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : link_wait_ms(o, m, health);
     if (of_cluster && health == MODEL_HEALTH_OK && lacks_pause_history(o, m)) {
         broker_ms = o->sample_ms;
     }

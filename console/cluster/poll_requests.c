@@ -2,9 +2,11 @@
  */
 #include "common/wire/acl_operations.h"
 #include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/links.h"
 #include "console/model/clock.h"
 #include "console/model/policy_usage.h"
 
@@ -76,6 +78,78 @@ static void request_fenced(struct poll *p)
     poll_call_send(c, 2);
 }
 
+bool poll_wants_links(const struct poll *p)
+{
+    return poll_part_in_scope(p, MODEL_LINKS) || p->scope.broken_links ||
+           (poll_part_in_scope(p, MODEL_QUORUM) && !p->scope.standard_apis);
+}
+
+static void on_links(struct call *c, const void *response)
+{
+    apply_links(c->poll->draft, c->broker, response);
+}
+
+static void on_links_failed(struct call *c, enum err error)
+{
+    apply_link_state(c->poll->draft, c->broker,
+                     error == ERR_UNSUPPORTED ? LINKS_UNSUPPORTED : LINKS_FAILED);
+}
+
+/* Brokers take turns, except in a refresh and in a shell command. */
+static bool are_links_due(const struct poll *p, const struct link_report *report)
+{
+    enum { BROKERS_PER_POLL = 32, REFUSAL_RETRY_POLLS = 15 };
+    const struct model *m = p->draft;
+    if (report->state == LINKS_UNSUPPORTED || report->state == LINKS_DENIED) {
+        return p->round % REFUSAL_RETRY_POLLS == 0;
+    }
+    uint64_t polls = (uint64_t)m->link_report_count / BROKERS_PER_POLL + 1;
+    return report->state != LINKS_READ || p->is_refresh || p->scope.everything ||
+           model_find_voter(m, report->node) != NULL ||
+           (p->round + (uint64_t)(report - m->link_reports)) % polls == 0;
+}
+
+/* A verdict on a restart must not rest on probes from well before the command began. */
+static int64_t choose_max_age_ms(struct poll *p)
+{
+    enum { TOLERANCE_MS = 500 };
+    uint64_t now_ms = uv_now(p->loop);
+    p->links_first_asked_ms = p->links_first_asked_ms != 0 ? p->links_first_asked_ms : now_ms;
+    return p->scope.restart_safety ? (int64_t)(now_ms - p->links_first_asked_ms) + TOLERANCE_MS
+                                   : -1;
+}
+
+/* A node that does not respond loses its report, so that old links are not trusted. */
+static void request_links(struct poll *p)
+{
+    struct model *m = p->draft;
+    if (!poll_wants_links(p)) {
+        m->link_report_count = 0;
+        return;
+    }
+    apply_link_nodes(m, p->controller_only_ids, p->controller_only_count);
+    /* Each report has its own state, so one node's failure is not one of the whole category. */
+    m->parts[MODEL_LINKS] = (struct model_part){.state = MODEL_READ, .read_ms = clock_ms()};
+    FOR_EACH(report, m->link_reports, m->link_report_count) {
+        const struct model_broker *b = model_find_broker(m, report->node);
+        if (b != NULL && !b->alive) {
+            continue; /* poll_probes.c has the connection to a fenced broker. */
+        }
+        if (poll_has_overdue_call(p, report->node)) {
+            apply_link_state(m, report->node, LINKS_FAILED);
+        } else if (are_links_due(p, report)) {
+            struct call *c =
+                poll_call_new(p, report->node, WIRE_DESCRIBE_LINKS, MODEL_LINKS, on_links);
+            struct describe_links_request *request = c->request;
+            request->includes_working = poll_part_in_scope(p, MODEL_LINKS);
+            request->max_age_ms = choose_max_age_ms(p);
+            c->optional = true;
+            c->failed = on_links_failed;
+            poll_call_send(c, 0);
+        }
+    }
+}
+
 static void begin_leaders(struct poll *p)
 {
     int32_t active;
@@ -131,7 +205,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
             p->scope.history(p);
         }
         poll_request_tiering(p);
-        poll_request_links(p);
+        request_links(p);
         poll_request_set_aside(p); /* The policies decide whether the items are needed. */
         break;
     case STAGE_WATERMARKS:

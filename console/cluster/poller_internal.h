@@ -186,6 +186,7 @@ struct call {
 
 /* Sends the requests for one stage of a poll (see poller.h) and counts them in p->outstanding. */
 void poll_stage_begin(struct poll *p, enum stage stage);
+bool poll_wants_links(const struct poll *p);
 
 /* Returns how many partitions each rotation may give a turn in this poll. */
 int64_t poll_budget(const struct poll *p);
@@ -236,10 +237,6 @@ bool poll_should_repeat(struct call *c, const struct client_result *result);
 struct client_result poll_review_result(struct call *c, const struct client_result *result);
 /* Requests the set-aside items if the scope has them, and otherwise their totals now and then. */
 void poll_request_set_aside(struct poll *p);
-/* See poll_links.c. poll_apply_links() takes a node's DescribeLinks response. */
-bool poll_wants_links(const struct poll *p);
-void poll_request_links(struct poll *p);
-void poll_apply_links(struct model *draft, int32_t node, const void *response);
 /* See poll_security.c. */
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);

@@ -2,6 +2,7 @@
  * counts. */
 
 #include "console/model/broker_status.h"
+#include "common/base/crc32c.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
 #include "console/model/group_outage.h"
@@ -121,11 +122,58 @@ static void flag_internal_topics(struct model *m)
     }
 }
 
+enum {
+    START_GRACE_MS = 3000, /* A probe that began before a node was this old says nothing of it. */
+    RECENT_FETCH_MS = 2000 /* Shorter than a node takes to confirm a failure. */
+};
+
+static bool has_fetched_recently(const struct model *m, int32_t node)
+{
+    const struct model_quorum *q = &m->quorum;
+    const struct model_voter *leader = model_find_voter(m, q->leader);
+    return leader != NULL && q->unanswered_ms == 0 && model_known(leader->last_fetch_ms) &&
+           ARRAY_ANY(v, q->nodes, q->node_count,
+                     v->node == node && v->last_fetch_ms > 0 &&
+                         MAX(leader->last_fetch_ms, 0) - v->last_fetch_ms <= RECENT_FETCH_MS);
+}
+
+static bool is_node_running(const struct model *m, int32_t node)
+{
+    const struct model_broker *b = model_find_broker(m, node);
+    const struct link_report *report = links_find_report(m, node);
+    bool responds =
+        b != NULL ? model_broker_responds(m, node) : report != NULL && report->state == LINKS_READ;
+    return responds || has_fetched_recently(m, node);
+}
+
+static bool is_peer_up(const struct model *m, const struct model_link *link)
+{
+    /* Only a running process can fail a handshake. */
+    bool has_responded = link->state == LINK_CERTIFICATE || link->state == LINK_LOGIN;
+    return (link->is_controller || model_broker_is_alive(m, link->to)) &&
+           (has_responded || is_node_running(m, link->to));
+}
+
+static void derive_links(struct model *draft)
+{
+    int64_t digest = 0;
+    FOR_EACH_LINK_PROBLEM(link, draft) {
+        const struct link_report *peer = links_find_report(draft, link->to);
+        const int32_t key[] = {link->from, link->to, link->is_controller};
+        link->is_peer_down = !is_peer_up(draft, link);
+        link->is_broken = link->state > LINK_OK && !link->is_peer_down &&
+                          (peer == NULL || link->probed_ms - peer->started_ms >= START_GRACE_MS);
+        digest += link->is_broken ? (int64_t)crc32c(key, sizeof key) + 1 : 0;
+    }
+    draft->has_same_layout &= digest == draft->broken_links_digest;
+    draft->broken_links_digest = digest;
+}
+
 void model_derive(struct model *draft)
 {
     ASSERT(!draft->frozen && draft->refs == 1);
     bool any_silent = false;
-    links_derive(draft);
+    derive_links(draft);
     for (int i = 0; i < draft->broker_count; i++) {
         any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
         draft->has_same_layout &= outage_of(draft, &draft->brokers[i].id, 1).loses_quorum ==

@@ -1,59 +1,10 @@
 #include "console/model/links.h"
 
-#include "common/base/crc32c.h"
-#include "console/model/freshness.h"
-
-enum {
-    START_GRACE_MS = 3000, /* A probe that began before a node was this old says nothing of it. */
-    RECENT_FETCH_MS = 2000 /* Shorter than a node takes to confirm a failure. */
-};
-
 struct link_report *links_find_report(const struct model *m, int32_t node)
 {
     int at = BISECT(i, m->link_report_count, m->link_reports[i].node < node);
     return at < m->link_report_count && m->link_reports[at].node == node ? &m->link_reports[at]
                                                                          : NULL;
-}
-
-static bool has_fetched_recently(const struct model *m, int32_t node)
-{
-    const struct model_quorum *q = &m->quorum;
-    const struct model_voter *leader = model_find_voter(m, q->leader);
-    return leader != NULL && q->unanswered_ms == 0 && model_known(leader->last_fetch_ms) &&
-           ARRAY_ANY(v, q->nodes, q->node_count,
-                     v->node == node && v->last_fetch_ms > 0 &&
-                         MAX(leader->last_fetch_ms, 0) - v->last_fetch_ms <= RECENT_FETCH_MS);
-}
-
-bool links_node_is_running(const struct model *m, int32_t node)
-{
-    const struct model_broker *b = model_find_broker(m, node);
-    const struct link_report *report = links_find_report(m, node);
-    bool responds =
-        b != NULL ? model_broker_responds(m, node) : report != NULL && report->state == LINKS_READ;
-    return responds || has_fetched_recently(m, node);
-}
-
-static bool is_peer_up(const struct model *m, const struct model_link *link)
-{
-    /* Only a running process can fail a handshake. */
-    bool has_responded = link->state == LINK_CERTIFICATE || link->state == LINK_LOGIN;
-    return (link->is_controller || model_broker_is_alive(m, link->to)) &&
-           (has_responded || links_node_is_running(m, link->to));
-}
-
-void links_derive(struct model *draft)
-{
-    int64_t digest = 0;
-    FOR_EACH_LINK_PROBLEM(link, draft) {
-        const struct link_report *peer = links_find_report(draft, link->to);
-        const int32_t key[] = {link->from, link->to, link->is_controller};
-        link->is_broken = link->state > LINK_OK && is_peer_up(draft, link) &&
-                          (peer == NULL || link->probed_ms - peer->started_ms >= START_GRACE_MS);
-        digest += link->is_broken ? (int64_t)crc32c(key, sizeof key) + 1 : 0;
-    }
-    draft->has_same_layout &= digest == draft->broken_links_digest;
-    draft->broken_links_digest = digest;
 }
 
 const struct model_link *links_find_broken(const struct model *m, int32_t from, int32_t to,
@@ -79,28 +30,27 @@ const struct model_link *links_find_cut_follower(const struct model *m,
     return NULL;
 }
 
-bool links_is_undecided(const struct model *m, const struct model_link *link)
+bool links_is_undecided(const struct model_link *link)
 {
-    return link->state != LINK_OK && !link->is_broken && is_peer_up(m, link) &&
-           links_node_is_running(m, link->from);
+    return link->state != LINK_OK && !link->is_broken && !link->is_peer_down;
 }
 
 bool links_any_undecided(const struct model *m)
 {
     FOR_EACH_LINK_PROBLEM(link, m) {
-        if (links_is_undecided(m, link)) {
+        if (links_is_undecided(link)) {
             return true;
         }
     }
     return false;
 }
 
-const char *links_state_text(const struct model *m, const struct model_link *link)
+const char *links_state_text(const struct model_link *link)
 {
     if (link->state == LINK_OK || link->is_broken) {
         return link_state_name(link->state);
     }
-    return is_peer_up(m, link) ? link_state_name(LINK_UNKNOWN) : "peer down";
+    return link->is_peer_down ? "peer down" : link_state_name(LINK_UNKNOWN);
 }
 
 const char *links_gap_text(const struct link_report *report)
@@ -164,7 +114,7 @@ void links_explain_lag(const struct model *m, int32_t broker, struct model_cause
     FOR_EACH(t, m->topics, m->broken_links_digest != 0 ? m->topic_count : 0) {
         FOR_EACH(p, t->partitions, model_active_count(t)) {
             const struct model_link *link = links_find_broken(m, broker, p->leader, false);
-            if (link != NULL && model_find_replica(p, broker) != NULL) {
+            if (link != NULL && ARRAY_ANY(r, p->replicas, p->replica_count, r->broker == broker)) {
                 text_add(cause->symptoms, "%sbecause %s", cause->symptoms[0] != '\0' ? ", " : "",
                          links_text(link, TEXT_BUFFER));
                 text_format(cause->remedy, "%s", link_state_remedy(link->state));
@@ -177,7 +127,7 @@ void links_explain_lag(const struct model *m, int32_t broker, struct model_cause
 bool links_any_broker_unreachable(const struct model *m)
 {
     FOR_EACH_LINK_PROBLEM(link, m) {
-        bool is_suspect = link->message != NULL && links_is_undecided(m, link);
+        bool is_suspect = link->message != NULL && links_is_undecided(link);
         if ((link->is_broken || is_suspect) && !link->is_controller) {
             return true;
         }

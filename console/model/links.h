@@ -5,13 +5,13 @@
 
 #include "common/wire/link_state.h"
 #include "console/model/causes.h"
-#include "console/model/fields.h"
 
 struct model_link {
     int32_t from;
     int32_t to;
     bool is_controller; /* The link leads to a controller listener. */
-    bool is_broken;     /* links_derive() sets this. */
+    bool is_broken;     /* model_derive() sets this and the next. */
+    bool is_peer_down;
     enum link_state state;
     const char *address;
     const char *message;     /* The error, or NULL. */
@@ -33,14 +33,9 @@ struct link_report {
     int working_count;
 };
 
-extern struct field_table link_fields, link_report_fields;
-
 #define FOR_EACH_LINK_PROBLEM(link, m)                                                             \
     FOR_EACH(link##_report, (m)->link_reports, (m)->link_report_count)                             \
         FOR_EACH_MUTABLE(link, link##_report->problems, link##_report->problem_count)
-
-/* Decides which links are broken, and clears has_same_layout if that has changed. */
-void links_derive(struct model *draft);
 
 /* The functions that find something return NULL if there is none. Results borrow the snapshot. */
 struct link_report *links_find_report(const struct model *m, int32_t node);
@@ -49,14 +44,12 @@ const struct model_link *links_find_broken(const struct model *m, int32_t from, 
 /* Finds a broken link from an in-sync replica of `p` to the broker `leader`. */
 const struct model_link *links_find_cut_follower(const struct model *m,
                                                  const struct model_partition *p, int32_t leader);
-/* Returns true if the node responds to the console or fetches from the quorum leader. */
-bool links_node_is_running(const struct model *m, int32_t node);
 /* Returns true if the next probes will show whether the link works. */
-bool links_is_undecided(const struct model *m, const struct model_link *link);
+bool links_is_undecided(const struct model_link *link);
 bool links_any_undecided(const struct model *m);
 
 /* Returns the name of the link's state, or "peer down". */
-const char *links_state_text(const struct model *m, const struct model_link *link);
+const char *links_state_text(const struct model_link *link);
 /* Completes "node 3 ..." with the reason why its links are unknown, or returns NULL. */
 const char *links_gap_text(const struct link_report *report);
 /* Formats "node 1 cannot reach broker 3 at HOST:PORT (silent)", sanitized, and returns `out`. */

@@ -275,7 +275,7 @@ static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
         const struct model_link *found =
             ARRAY_FIND(link, r->problems, r->problem_count,
                        (loses_controller || !link->is_controller) &&
-                           !outage_includes(o, link->to) && links_is_undecided(m, link));
+                           !outage_includes(o, link->to) && links_is_undecided(link));
         if (found != NULL) {
             return text_format(out, "node %d is still testing its link to node %d",
                                (int)found->from, (int)found->to);

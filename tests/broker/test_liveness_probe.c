@@ -90,6 +90,12 @@ static struct env *peer_env(struct fixture *f)
     return sim_node_env(f->server->client);
 }
 
+/* The tests count connections, and cannot tell those of the link probes from the others. */
+static void postpone_link_probes(struct one_broker *b)
+{
+    b->broker->link_probes.next_probe_ms = INT64_MAX / 2000;
+}
+
 static void listen(struct fixture *f)
 {
     struct err_text text = {""};
@@ -171,6 +177,7 @@ static struct fixture *fixture_new(uint64_t seed, struct raw_conn **c)
 {
     struct fixture *f = mem_zalloc(sizeof *f);
     f->server = one_broker_new(seed, two_listeners);
+    postpone_link_probes(f->server);
     *c = raw_conn_new_at(f->server, 9093);
     register_and_unfence(f, *c);
     return f;
@@ -408,6 +415,7 @@ static void restart(struct fixture *f)
     sim_node_restart(b->node);
     b->ready = false;
     b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    postpone_link_probes(b);
     assert_true(sim_run_until(b->sim, is_active, f, 60000, 0));
 }
 

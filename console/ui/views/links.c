@@ -84,13 +84,12 @@ static void draw_cell(struct screen *s, int row, int index, enum style style, co
                text_fit(text, LINK_CELLS - 1, TEXT_RIGHT, TEXT_BUFFER));
 }
 
-static const char *brief_text(const struct model *m, const struct model_link *link,
-                              char out[TEXT_MAX])
+static const char *brief_text(const struct model_link *link, char out[TEXT_MAX])
 {
     if (model_known(link->round_trip_us)) {
         return broker_latency_text(link->round_trip_us, out);
     }
-    const char *state = links_state_text(m, link);
+    const char *state = links_state_text(link);
     return strlen(state) < LINK_CELLS ? state : link->is_broken ? "cert" : "down";
 }
 
@@ -123,7 +122,7 @@ static int draw_matrix(const struct view *v, struct screen *s, struct area area,
             if (x >= 0 && x < width) {
                 draw_cell(s, row, x,
                           compare_links(link, selected) == 0 ? STYLE_SELECTED : style_of(link),
-                          brief_text(m, link, TEXT_BUFFER));
+                          brief_text(link, TEXT_BUFFER));
             }
         }
     }

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "console/model/fields.h"
 #include "console/model/links.h"
 #include "console/model/outage_report.h"
 #include "console/restart/restart_command.h"
