@@ -11,9 +11,11 @@
 
 #include "common/base/version.h"
 #include "common/wire/messages/api_versions.h"
+#include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/links.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
@@ -221,6 +223,20 @@ static void on_fenced_versions(void *ctx, const struct client_result *result)
     }
 }
 
+static void on_fenced_links(void *ctx, const struct client_result *result)
+{
+    struct probe *probe = ctx;
+    struct poll *p = probe->poll;
+    /* The response before this one may be the first sign that the broker is running. */
+    apply_link_nodes(p->draft, p->controller_only_ids, p->controller_only_count);
+    if (result->response != NULL) {
+        apply_links(p->draft, probe->broker, result->response);
+    } else {
+        apply_link_state(p->draft, probe->broker,
+                         result->error == ERR_UNSUPPORTED ? LINKS_UNSUPPORTED : LINKS_FAILED);
+    }
+}
+
 /* A replacement with another id may have taken the address of a fenced broker. */
 static bool has_own_address(const struct model *m, const struct model_broker *b)
 {
@@ -252,6 +268,13 @@ static void probe_fenced(struct probe *probe, const struct model_broker *b)
     if (is_due || broker_status_of(b)->contact == CONTACT_WHILE_FENCED) {
         struct client_request r = prepare_versions(probe, on_fenced_versions);
         probe->awaits_fenced = true;
+        admin_client_send(probe->fenced_client, cluster_any(), &r);
+    }
+    if (is_due && poll_wants_links(p)) {
+        static const struct describe_links_request all = {.includes_working = true,
+                                                          .max_age_ms = -1};
+        struct client_request r =
+            client_request_of(WIRE_DESCRIBE_LINKS, &all, p->request_ms, on_fenced_links, probe);
         admin_client_send(probe->fenced_client, cluster_any(), &r);
     }
     if (is_due && poll_part_in_scope(p, MODEL_LOG_DIRS)) {

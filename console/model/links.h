@@ -29,7 +29,7 @@ struct link_report {
     int64_t started_ms;          /* When the node started, by the console's clock, or 0. */
     struct model_link *problems; /* All links whose state is not LINK_OK. */
     int problem_count;
-    struct model_link *working; /* Only while the scope has MODEL_LINKS. Not recorded. */
+    struct model_link *working; /* Complete only with MODEL_LINKS. Not recorded. */
     int working_count;
 };
 

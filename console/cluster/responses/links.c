@@ -75,7 +75,7 @@ void apply_link_nodes(struct model *m, const int32_t *controller_ids, int contro
     struct link_report *reports = fields_new(
         &m->arena, &link_report_fields, m->broker_count + m->quorum.node_count + controller_count);
     FOR_EACH(b, m->brokers, m->broker_count) {
-        if (b->alive) {
+        if (b->alive || broker_status_of(b)->contact == CONTACT_WHILE_FENCED) {
             keep_report(m, b->id, reports, &count);
         }
     }

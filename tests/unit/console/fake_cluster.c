@@ -252,6 +252,10 @@ static void on_idle(uv_idle_t *idle)
             respond_offsets(&q);
         } else if (q.request.api_key == WIRE_DESCRIBE_STATISTICS) {
             respond_statistics(&q);
+        } else if (q.request.api_key == WIRE_DESCRIBE_LINKS) {
+            q.request.done(q.request.ctx,
+                           &(struct client_result){.error = ERR_UNSUPPORTED,
+                                                   .error_message = "not supported"});
         } else if (q.request.api_key == WIRE_LIST_GROUPS) {
             respond_listing(&q);
         } else if (q.request.api_key == WIRE_DESCRIBE_GROUPS && a->statistics != NULL) {
