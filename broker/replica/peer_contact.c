@@ -360,8 +360,9 @@ static void on_tick(struct env_timer *timer)
 void peer_contact_keep(struct replica_manager *manager, int32_t id)
 {
     struct peer *peer = find_or_add_peer(manager, id);
-    if (peer != NULL) {
+    if (peer != NULL && !peer->out.is_used) {
         peer->out.is_used = true;
+        send_probe(peer); /* Neither side detects a failure until one probe has arrived. */
     }
 }
 
