@@ -29,6 +29,9 @@ struct link_report *apply_link_state(struct model *draft, int32_t node,
     return report;
 }
 
+DEFINE_ORDER(compare_links, struct model_link, COMPARE(a->to, b->to),
+             COMPARE(a->is_controller, b->is_controller));
+
 void apply_links(struct model *draft, int32_t node, const struct describe_links_response *r)
 {
     if (r->error_code != KAFKA_NONE || r->node_id != node || r->links.count > MAX_LINKS) {
@@ -59,6 +62,7 @@ void apply_links(struct model *draft, int32_t node, const struct describe_links_
             .round_trip_us = model_or_unknown(in->round_trip_us),
             .clock_offset_ms = in->round_trip_us >= 0 ? in->clock_offset_ms : MODEL_UNKNOWN};
     }
+    ARRAY_SORT(report->problems, report->problem_count, compare_links);
 }
 
 DEFINE_ORDER(compare_reports, struct link_report, COMPARE(a->node, b->node));

@@ -10,6 +10,7 @@
 #include "console/actions/journal/journal.h"
 #include "console/term/screen.h"
 #include "console/model/causes.h"
+#include "console/model/links.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -569,11 +570,37 @@ static void test_no_hostile_name_reaches_the_screen(void **state)
     free(text);
 }
 
+static void test_a_large_link_matrix_follows_the_cursor(void **state)
+{
+    (void)state;
+    enum { NODES = 200 };
+    struct model *m = model_copy(model);
+    m->link_report_count = NODES;
+    m->link_reports = fields_new(&m->arena, &link_report_fields, NODES);
+    for (int from = 0; from < NODES; from++) {
+        struct model_link *links = fields_new(&m->arena, &link_fields, NODES);
+        m->link_reports[from] = (struct link_report){
+            .node = from, .state = LINKS_READ, .working = links, .working_count = NODES};
+        for (int to = 0; to < NODES; to++) {
+            links[to] = (struct model_link){
+                .from = from, .to = to, .is_controller = true, .state = LINK_OK, .address = "h:1"};
+        }
+    }
+    model_freeze(m);
+    ui_show(&ui, m);
+    keys(":links\n");
+    assert_true(shows("ctl 0") && !shows("ctl 199"));
+    keys("G");
+    assert_true(shows("ctl 199") && !shows("ctl 0"));
+    model_unref(m);
+}
+
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_progress_names_the_topic, start, stop),
         cmocka_unit_test_setup_teardown(test_golden, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_large_link_matrix_follows_the_cursor, start, stop),
         cmocka_unit_test_setup_teardown(test_request_rate_is_shown, start, stop),
         cmocka_unit_test_setup_teardown(test_the_newest_rate_is_shown, start, stop),
         cmocka_unit_test_setup_teardown(test_a_sort_mark_leaves_the_title_whole, start, stop),
