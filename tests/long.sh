@@ -13,6 +13,8 @@
 #   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
 #   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS and Garage; 20 restores of Kafka Streams
 #   namespaces   network and process faults, with brokers in network namespaces
+#   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
+#   healthy      an hour under load, in which the console must raise no warning (needs root)
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
@@ -35,6 +37,8 @@
 #   SIM_FIRST      first seed (the current Unix time)
 #   SOAK_SECONDS   run time of the soak test (7200)
 #   DISK_ACCOUNT_SECONDS  run time of its test with four small disks (1200)
+#   INCIDENTS      number of incidents (150)
+#   HEALTHY_SECONDS  run time of the healthy suite (3600)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
 #   UPGRADE_FROM   the commit or barnabasd program to upgrade from (2d7334c5, which is 0.10.0)
@@ -80,6 +84,7 @@ packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpa
 if [[ " $* " =~ \ (disaster|interop|kafka-tests|soak)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
+[[ " $* " != *" incidents "* ]] || packages_need nftables || exit 2
 failed=
 for suite in "$@"; do
     run_suite "$suite" || failed+=" $suite"

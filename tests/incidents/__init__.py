@@ -1,0 +1,1 @@
+"""Tests the verdicts of the console against real nodes and real clients. See README.md."""
