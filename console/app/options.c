@@ -653,26 +653,6 @@ enum err options_merge_prune(struct options *o, struct err_text *text)
     return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;
 }
 
-bool options_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
-                           struct err_text *text)
-{
-    const struct record_options *r = &o->records;
-    if ((r->from != NULL && !time_parse(r->from, now_ms, &to->events.from_ms)) ||
-        (r->to != NULL && !time_parse(r->to, now_ms, &to->events.to_ms))) {
-        return ERR_FAIL(text, false, "--from and --to expect a time: " TIME_FORMAT_USAGE);
-    }
-    if (r->to != NULL && to->events.to_ms <= to->events.from_ms) {
-        return ERR_FAIL(text, false, "--to must be later than --from");
-    }
-    if ((o->topic != NULL) + (o->group != NULL) + (o->brokers != NULL) > 1) {
-        return ERR_FAIL(text, false, "use only one of --broker, --topic and --group");
-    }
-    to->topic = o->topic;
-    to->partition = ANY_PARTITION;
-    to->group = o->group;
-    return o->brokers == NULL || command_parse_broker(o->brokers, &to->broker, text);
-}
-
 enum err options_take_replay_argument(struct options *o, UNUSED struct err_text *text)
 {
     o->replay = o->words[0];

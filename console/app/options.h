@@ -162,8 +162,3 @@ bool options_format_applies(enum output_format format, const struct command *c);
 
 /* Prints a line to standard error after the program's name. `format` must be a string literal. */
 #define PRINT_ERROR(format, ...) fprintf(stderr, "barnabas: " format "\n", ##__VA_ARGS__)
-
-/* Narrows the events view `to` by --from, --to, --broker, --topic and --group, whose strings it
- * borrows. Returns false and sets `text` if they are invalid. */
-bool options_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
-                           struct err_text *text);

@@ -23,6 +23,7 @@
 #include "console/model/json_strings.h"
 #include "console/model/links.h"
 #include "console/model/recording/recording.h"
+#include "console/model/time_format.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
@@ -520,13 +521,33 @@ static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
                : !shows_connect || connect_config_list(scope->connect, endpoints) > 0;
 }
 
+bool print_view_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
+                              struct err_text *text)
+{
+    const struct record_options *r = &o->records;
+    if ((r->from != NULL && !time_parse(r->from, now_ms, &to->events.from_ms)) ||
+        (r->to != NULL && !time_parse(r->to, now_ms, &to->events.to_ms))) {
+        return ERR_FAIL(text, false, "--from and --to expect a time: " TIME_FORMAT_USAGE);
+    }
+    if (r->to != NULL && to->events.to_ms <= to->events.from_ms) {
+        return ERR_FAIL(text, false, "--to must be later than --from");
+    }
+    if ((o->topic != NULL) + (o->group != NULL) + (o->brokers != NULL) > 1) {
+        return ERR_FAIL(text, false, "use only one of --broker, --topic and --group");
+    }
+    to->topic = o->topic;
+    to->partition = ANY_PARTITION;
+    to->group = o->group;
+    return o->brokers == NULL || command_parse_broker(o->brokers, &to->broker, text);
+}
+
 static bool parse_target(const struct options *o, struct command_target *out, struct err_text *text)
 {
     if (!command_target_parse(out, o->command, o->words, o->word_count, text)) {
         return false;
     }
     out->view.events.rows = o->format == FORMAT_TABLE ? EVENT_ROWS_BOTH : EVENT_ROWS_EVENTS;
-    return o->view != VIEW_EVENTS || options_select_events(o, clock_ms(), &out->view, text);
+    return o->view != VIEW_EVENTS || print_view_select_events(o, clock_ms(), &out->view, text);
 }
 
 int print_view_run(const struct options *options)

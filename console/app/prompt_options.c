@@ -1,5 +1,6 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
+#include "console/app/print_view_once.h"
 #include "console/ui/commands.h"
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)
@@ -30,7 +31,7 @@ void prompt_options_events(struct ui *ui, const struct command_call *call)
     struct err_text why;
     struct view_target to = VIEW_TARGET(VIEW_EVENTS);
     if (options_parse_prompt(call, &o, &why) == ERR_NONE &&
-        options_select_events(&o, ui->now_ms, &to, &why)) {
+        print_view_select_events(&o, ui->now_ms, &to, &why)) {
         view_stack_open_target(ui, &to);
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));

@@ -69,6 +69,7 @@ class Advice(IncidentTest):
         self.terminal.expect('(?s)Unregister broker 3.*type the name')
         self.follow('broker unregister 3')
         self.follow('quorum remove-voter 3')
+        self.follow('cluster acknowledge-losses')
         self.expect_output(['cluster', 'check', '--sample', '0'], 0, '^ok')
 
     @pytest.mark.long

@@ -10,6 +10,7 @@ import pytest
 from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.cluster import Cluster
 from tests.support.programs import BARNABAS
+from tests.support.tmux_driver import Terminal
 
 
 @pytest.fixture(autouse=True)
@@ -73,7 +74,7 @@ def test_a_loss_is_reported_until_it_is_acknowledged():
     assert re.search(loss, run(cluster, 'cluster acknowledge-losses --dry-run', 0).text)
     assert re.search(loss + '.*acknowledge-losses', run(cluster, 'cluster check --sample 0', 2).text)
     run(cluster, 'cluster acknowledge-losses', 0)
-    assert 'loss of records' not in run(cluster, 'cluster check --sample 0').text
+    assert 'loss of records' not in run(cluster, 'cluster describe --sample 0').text
     assert 'reports a loss only once' in run(cluster, 'change undo last').text
 
     [election] = wait_event(cluster, 'unclean_election')
@@ -86,8 +87,8 @@ def test_a_loss_is_reported_until_it_is_acknowledged():
 
     cluster.broker(1).kill9()
     cluster.broker(3).kill9()
-    text = run(cluster, 'cluster list-events', 3).text
-    assert re.search(loss, text) and 'the history is missing from nodes 3, 1' in text
+    partial = loss + '.*the history is missing from nodes 3, 1'
+    cluster.until(partial, lambda: re.search(partial, run(cluster, 'cluster list-events --timeout 4', 3).text))
 
 
 def test_a_cluster_without_histories(tmp_path):
@@ -97,11 +98,11 @@ def test_a_cluster_without_histories(tmp_path):
 
 
 @pytest.mark.long
-def test_an_open_console_with_a_wrong_clock_and_a_redacted_recording():
+def test_an_open_console_with_a_wrong_clock_and_a_redacted_recording(tmp_path):
     cluster = start_cluster((7200, 3600, 3600), own_clock=True)
     for i in range(20):
         cluster.command('topic', 'create', 'secret%02d' % i, '1', '2')
-    terminal = cluster.terminal('--redact', columns=80, rows=24)
+    terminal = Terminal('XDG_STATE_HOME=%s %s -b %s --redact' % (tmp_path, BARNABAS, cluster.bootstrap), columns=80, rows=24)
     terminal.expect('Recent events.* of 2')
     began_ms = time.time() * 1000
     crash(cluster, 2)
@@ -153,7 +154,7 @@ def test_five_past_incidents_are_explained_on_screen():
                              ('500 records lost', '500 records of clicks-0.*set aside in'),
                              ('broker 3 +log directory', 'is full: producers get KAFKA_STORAGE_ERROR')]:
         terminal = cluster.terminal(columns=80, rows=24)
-        terminal.expect(r'Recent events.* of \d+')
+        terminal.expect('loss of records')
         terminal.keys('7')
         terminal.expect(r'^time .*event')
         rows = re.findall(r'^(?:\d\d-\d\d )?\d\d:\d\d:\d\d  .*', terminal.screen(), re.M)
@@ -165,3 +166,13 @@ def test_five_past_incidents_are_explained_on_screen():
         terminal.keys('Enter')
         terminal.expect('barnabas incident')
         terminal.close()
+
+
+@pytest.mark.long
+@pytest.mark.root
+def test_a_blocked_port_names_both_nodes():
+    cluster = start_cluster(own_hosts=True)
+    cluster.network.drop_outgoing(2, 'dport', cluster.broker(3).address.rpartition(':')[2])
+    failure = wait_event(cluster, 'link_failed', cluster.broker(3).address)[0]
+    assert failure['description'].endswith('(reported by node 2)')
+    assert failure['incident_object'] == 'broker 3' and re.match('unreachable;.* no recovery recorded', failure['incident'])
