@@ -98,9 +98,9 @@ void throttling_check_batch_age(struct request *request, int64_t timestamp_ms)
     enum quota_kind kind =
         request->throttled_kinds & 1u << QUOTA_PRODUCE ? QUOTA_PRODUCE : QUOTA_REQUEST_TIME;
     const struct token_bucket *bucket = bucket_of(request, kind);
-    int64_t wall_ms = env_wall_ms(request->api->env);
-    if (bucket != NULL && timestamp_ms >= wall_ms - BATCH_AGE_MAX_MS && timestamp_ms < wall_ms) {
-        report_starvation(request, kind, bucket, wall_ms - timestamp_ms);
+    int64_t now_ms = env_timestamp_ms(request->api->env);
+    if (bucket != NULL && timestamp_ms >= now_ms - BATCH_AGE_MAX_MS && timestamp_ms < now_ms) {
+        report_starvation(request, kind, bucket, now_ms - timestamp_ms);
     }
 }
 

@@ -2,28 +2,12 @@
 
 #include "console/model/fields.h"
 
-static bool is_shared(const struct model *m, const struct model_partition *p)
-{
-    return m->base != NULL && (uintptr_t)p->topic - (uintptr_t)m->base->topics <
-                                  (size_t)m->topic_count * sizeof *m->topics;
-}
-
-int model_topic_index(const struct model *m, const struct model_partition *p)
-{
-    return (int)(p->topic - (is_shared(m, p) ? m->base : m)->topics);
-}
-
-int64_t model_sampled_ms(const struct model *m, const struct model_partition *p, int64_t stored_ms)
-{
-    return is_shared(m, p) ? m->confirmed_ms : stored_ms;
-}
-
 void model_copy_partitions(struct arena *arena, const struct model *m, struct model_topic *t)
 {
     t->partitions =
         arena_dup(arena, t->partitions, (size_t)t->partition_count * sizeof *t->partitions);
     FOR_EACH_MUTABLE(p, t->partitions, t->partition_count) {
-        bool was_shared = is_shared(m, p);
+        bool was_shared = model_partition_is_shared(m, p);
         fields_copy(arena, &partition_fields, p);
         p->topic = t;
         p->sampled_ms = was_shared ? m->confirmed_ms : p->sampled_ms;

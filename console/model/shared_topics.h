@@ -27,8 +27,22 @@ struct model_topic *model_change_topic(struct model *draft, const char *name);
 /* Makes all partitions writable. Pointers to the shared ones become invalid. */
 void model_unshare_topics(struct model *draft);
 
+static inline bool model_partition_is_shared(const struct model *m, const struct model_partition *p)
+{
+    return m->base != NULL && (uintptr_t)p->topic - (uintptr_t)m->base->topics <
+                                  (size_t)m->topic_count * sizeof *m->topics;
+}
+
 /* Returns the position of the partition's topic in m->topics. */
-int model_topic_index(const struct model *m, const struct model_partition *p);
+static inline int model_topic_index(const struct model *m, const struct model_partition *p)
+{
+    return (int)(p->topic - (model_partition_is_shared(m, p) ? m->base : m)->topics);
+}
+
 /* Returns the Unix time at which a sample of `p` or of one of its replicas was last known to be
  * current. `stored_ms` is its sampled_ms. */
-int64_t model_sampled_ms(const struct model *m, const struct model_partition *p, int64_t stored_ms);
+static inline int64_t model_sampled_ms(const struct model *m, const struct model_partition *p,
+                                       int64_t stored_ms)
+{
+    return model_partition_is_shared(m, p) ? m->confirmed_ms : stored_ms;
+}
