@@ -53,15 +53,22 @@ static void ignore_error(UNUSED void *ctx, UNUSED const char *message, UNUSED in
 {
 }
 
-static int print_frame(UNUSED void *ctx, uintptr_t pc, const char *file, int line,
-                       const char *function)
+static void take_symbol(void *function, UNUSED uintptr_t pc, const char *name,
+                        UNUSED uintptr_t start, UNUSED uintptr_t size)
+{
+    *(const char **)function = name;
+}
+
+static int print_frame(void *state, uintptr_t pc, const char *file, int line, const char *function)
 {
     Dl_info object = {.dli_fname = "?"};
     if (pc == UINTPTR_MAX) {
         return 1; /* The caller of the thread's first function. */
     }
     dladdr((void *)pc, &object);
-    function = function != NULL ? function : object.dli_sname;
+    if (function == NULL) { /* Clang's -g1 names only the functions that have inlined calls. */
+        backtrace_syminfo(state, pc, take_symbol, ignore_error, &function);
+    }
     print_line("  #%d %s+0x%" PRIxPTR " %s (%s:%d)", crash.frame_count, basename(object.dli_fname),
                pc - (uintptr_t)object.dli_fbase, function != NULL ? function : "?",
                file != NULL ? basename(file) : "?", line);
@@ -78,8 +85,8 @@ static int print_frame(UNUSED void *ctx, uintptr_t pc, const char *file, int lin
 static int describe_frame(void *state, uintptr_t pc)
 {
     int count = crash.frame_count;
-    int is_last = backtrace_pcinfo(state, pc, print_frame, ignore_error, NULL);
-    return crash.frame_count > count ? is_last : print_frame(NULL, pc, NULL, 0, NULL);
+    int is_last = backtrace_pcinfo(state, pc, print_frame, ignore_error, state);
+    return crash.frame_count > count ? is_last : print_frame(state, pc, NULL, 0, NULL);
 }
 
 static void set_handler(int number, void (*handler)(int))
