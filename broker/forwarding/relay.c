@@ -4,14 +4,17 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/forwarding/controller_client.h"
 #include "broker/forwarding/envelope.h"
+#include "broker/memory/budget.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/messages/envelope.h"
 #include "common/wire/messages/relay.h"
 
 enum {
-    CONNECTIONS_MAX = 40,
-    CONNECTIONS_PER_VOTER = 8, /* A silent voter cannot occupy all connections. */
+    CONNECTIONS_PER_PRINCIPAL = 8, /* To each voter. */
+    CONNECTIONS_PER_VOTER = 2 * CONNECTIONS_PER_PRINCIPAL,
+    CONNECTIONS_MAX = 7 * CONNECTIONS_PER_VOTER,
+    RECONNECT_BACKOFF_MS = 250,
     REQUEST_MAX_BYTES = 64 << 10,
     TIMEOUT_MAX_MS = 5000,
     IDLE_MS = 30000
@@ -20,9 +23,10 @@ enum {
 struct relay_connection {
     struct env *env;
     int32_t voter_id;
-    struct node_client *peer; /* NULL if this entry is unused. */
-    struct request *request;  /* NULL while the connection is idle. */
-    struct env_timer timer;   /* Fails the request, if there is one, and closes the connection. */
+    struct node_client *peer;     /* NULL if the connection is closed. */
+    struct memory_account *owner; /* Held during a request, and during the backoff after it. */
+    struct request *request;      /* NULL while the connection is idle. */
+    struct env_timer timer; /* Fails the request, if there is one, and closes the connection. */
 };
 
 struct relay {
@@ -33,20 +37,27 @@ static void close_connection(struct relay_connection *connection)
 {
     env_timer_cancel(connection->env, &connection->timer);
     RELEASE_AND_NULL(node_client_free, connection->peer);
-    connection->request = NULL;
+    RELEASE_AND_NULL(memory_account_unref, connection->owner);
 }
 
+/* Without the backoff, a client that abandons its requests could make this broker reconnect until
+ * it has no ports left for the voter. */
 static void cancel_request(struct request *request)
 {
-    close_connection(request->state);
+    struct relay_connection *connection = request->state;
+    RELEASE_AND_NULL(node_client_free, connection->peer);
+    connection->request = NULL;
+    env_timer_after(connection->env, &connection->timer, RECONNECT_BACKOFF_MS);
 }
 
 static void on_timer(struct env_timer *timer)
 {
     struct relay_connection *connection = CONTAINER_OF(timer, struct relay_connection, timer);
     struct request *request = connection->request;
-    close_connection(connection);
-    if (request != NULL) {
+    if (request == NULL) {
+        close_connection(connection);
+    } else {
+        cancel_request(request);
         api_respond_error(request, KAFKA_REQUEST_TIMED_OUT, "the node did not respond in time");
     }
 }
@@ -65,6 +76,7 @@ static void on_envelope(void *ctx, const struct client_result *reply)
     const struct envelope_response *envelope = reply->response;
     ASSERT(request != NULL);
     connection->request = NULL;
+    RELEASE_AND_NULL(memory_account_unref, connection->owner);
     /* A failed connection is not reused, because the voter's address may have changed. */
     connection->voter_id = envelope != NULL ? connection->voter_id : -1;
     env_timer_after(connection->env, &connection->timer, envelope != NULL ? IDLE_MS : 0);
@@ -87,24 +99,31 @@ static void on_envelope(void *ctx, const struct client_result *reply)
 
 /* Returns an idle or new connection to the voter, or NULL at a limit. */
 static struct relay_connection *find_connection(struct controller_client *client,
-                                                const struct quorum_voter *voter)
+                                                const struct quorum_voter *voter,
+                                                const struct memory_account *account)
 {
     if (client->relay == NULL) {
         client->relay = mem_zalloc(sizeof *client->relay);
     }
     struct relay_connection *unused = NULL;
+    struct relay_connection *idle = NULL;
     int busy_count = 0;
+    int own_count = 0;
     FOR_EACH_MUTABLE(connection, client->relay->connections, CONNECTIONS_MAX) {
-        if (connection->peer == NULL) {
+        if (connection->peer == NULL && connection->owner == NULL) {
             unused = connection;
-        } else if (connection->voter_id == voter->id && connection->request == NULL) {
-            return connection;
-        } else {
-            busy_count += connection->voter_id == voter->id;
+        } else if (connection->voter_id == voter->id && connection->owner == NULL) {
+            idle = connection;
+        } else if (connection->voter_id == voter->id) {
+            busy_count++;
+            own_count += connection->owner == account;
         }
     }
-    if (unused == NULL || busy_count == CONNECTIONS_PER_VOTER) {
+    if (own_count == CONNECTIONS_PER_PRINCIPAL || busy_count == CONNECTIONS_PER_VOTER) {
         return NULL;
+    }
+    if (idle != NULL || unused == NULL) {
+        return idle;
     }
     *unused = (struct relay_connection){
         .env = client->env,
@@ -148,7 +167,9 @@ void relay_handle(struct request *request)
         reject_unsupported(request);
         return;
     }
-    struct relay_connection *connection = find_connection(client, voter);
+    struct memory_account *account =
+        request->context.account != NULL ? request->context.account : memory_unowned(client->env);
+    struct relay_connection *connection = find_connection(client, voter, account);
     if (connection == NULL) {
         api_respond_error(request, KAFKA_THROTTLING_QUOTA_EXCEEDED,
                           "the broker is relaying too many requests; retry later");
@@ -163,6 +184,7 @@ void relay_handle(struct request *request)
     int32_t timeout_ms = MAX(body->timeout_ms, 0);
     env_timer_after(client->env, &connection->timer, MIN(timeout_ms, TIMEOUT_MAX_MS));
     connection->request = request;
+    connection->owner = memory_account_ref(account);
     request->state = connection;
     request->cancel = cancel_request;
 }
@@ -171,7 +193,7 @@ void relay_free(struct relay *relay)
 {
     for (int i = 0; relay != NULL && i < CONNECTIONS_MAX; i++) {
         ASSERT(relay->connections[i].request == NULL);
-        if (relay->connections[i].peer != NULL) {
+        if (relay->connections[i].env != NULL) {
             close_connection(&relay->connections[i]);
         }
     }

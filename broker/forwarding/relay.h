@@ -8,7 +8,7 @@
  * Errors:
  *   INVALID_REQUEST            The embedded request is too large, or its API is not relayed.
  *   VOTER_NOT_FOUND            The node is not in this broker's voter set.
- *   THROTTLING_QUOTA_EXCEEDED  Too many requests are in progress.
+ *   THROTTLING_QUOTA_EXCEEDED  The principal or the voter has too many requests in progress.
  *   REQUEST_TIMED_OUT, NETWORK_EXCEPTION  This broker cannot reach the voter.
  *   UNSUPPORTED_VERSION        The voter runs Apache Kafka or an older release.
  *   NOT_CONTROLLER             The voter has not loaded the ACLs since it started. */

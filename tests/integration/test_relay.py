@@ -1,4 +1,5 @@
 """A broker relays read-only requests to controller-only nodes (broker/forwarding/relay.h)."""
+import select
 import signal
 
 import pytest
@@ -48,6 +49,26 @@ def test_only_marked_apis_are_relayed_and_only_to_voters(nodes):
         assert relay(conn, 1, 'DescribeStatistics', 0, Cursor=bytes(70000)) == INVALID_REQUEST
 
 
+def test_one_client_cannot_occupy_the_relay(nodes):
+    request = find_api('DescribeStatistics').encode_request(0, 1, '', {})
+    flood = [nodes.broker(3).connect(source='127.0.0.2') for _ in range(20)]
+    nodes.broker(1).process.send_signal(signal.SIGSTOP)
+    try:
+        for conn in flood:
+            conn.send_call('Relay', 0, NodeId=1, TimeoutMs=5000, RequestData=request)
+        select.select([conn.sock for conn in flood], [], [])  # The first refusal has arrived.
+        with nodes.broker(3).connect() as operator:
+            assert relay(operator, 1, 'DescribeStatistics', 0, timeout_ms=0) == REQUEST_TIMED_OUT
+        # Each abandoned request costs the broker a connection, so their rate is limited.
+        with nodes.broker(3).connect(source='127.0.0.3') as impatient:
+            assert any(relay(impatient, 1, 'DescribeStatistics', 0, timeout_ms=0) == THROTTLING_QUOTA_EXCEEDED for _ in range(500))
+    finally:
+        nodes.broker(1).process.send_signal(signal.SIGCONT)
+    for conn in flood:
+        with conn:
+            conn.call_response('Relay', 0)
+
+
 def test_the_voter_authorizes_the_client(nodes):
     with nodes.broker(3).connect() as conn:
         acl = dict(ResourceType=4, ResourceName='kafka-cluster', ResourcePatternType=3, Principal='User:ANONYMOUS',
@@ -72,4 +93,4 @@ def test_a_silent_voter_and_a_lost_quorum_do_not_affect_the_other_voter(nodes):
         for other in waiting:
             other.sock.close()
         nodes.broker(2).kill9()
-        assert relay(conn, 2, 'DescribeStatistics', 0) == NETWORK_EXCEPTION
+        nodes.until('the backoff ends', lambda: relay(conn, 2, 'DescribeStatistics', 0) == NETWORK_EXCEPTION)
