@@ -272,11 +272,12 @@ bool producers_truncate(struct producers *p, int64_t end_offset);
 /* Removes the producers that have not appended for `keep_ms` by the broker's clock. The timer
  * restarts when the log is opened. Kafka uses record timestamps instead, which can expire an active
  * producer that sends old records. An owner at its memory limit loses idle producers sooner.
+ * A client's producer is not idle until its batches are below `high_watermark`.
  *
  * Visits at most *pages pages, starting at the producer *next_id, and advances both. Returns true
  * once it has passed the last producer. */
-bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t *next_id,
-                      size_t *pages);
+bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t high_watermark,
+                      int64_t *next_id, size_t *pages);
 /* Forgets the completed transactions whose markers are below the high watermark. */
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
 /* Returns the first offset of the oldest transaction that is open or whose marker is not yet

@@ -324,6 +324,7 @@ struct expiry {
     struct producers *producers;
     int64_t now_ms;
     int64_t keep_ms;
+    int64_t high_watermark;
 };
 
 /* Returns true, and reduces the owner's charge, if the producer must be removed before it expires.
@@ -346,7 +347,9 @@ static bool is_unexpired(void *ctx, struct producer *producer)
 {
     const struct expiry *expiry = ctx;
     producer->last_active_ms = producer->active ? expiry->now_ms : producer->last_active_ms;
-    producer->active = false;
+    /* Kafka Connect and Streams can retry an unacknowledged batch throughout an outage. */
+    producer->active = producer->owner != 0 && producer->count > 0 &&
+                       producer->batches[producer->count - 1].last_offset >= expiry->high_watermark;
     if (producer->txn_first_offset >= 0 ||
         (expiry->now_ms - producer->last_active_ms < expiry->keep_ms &&
          !claim_eviction(expiry, producer))) {
@@ -356,10 +359,10 @@ static bool is_unexpired(void *ctx, struct producer *producer)
     return false;
 }
 
-bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t *next_id,
-                      size_t *pages)
+bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t high_watermark,
+                      int64_t *next_id, size_t *pages)
 {
-    struct expiry expiry = {p, now_ms, keep_ms};
+    struct expiry expiry = {p, now_ms, keep_ms, high_watermark};
     size_t i = producer_table_page_of(&p->table, *next_id);
     for (; i<p->table.page_count && * pages> 0; (*pages)--) {
         i = producer_table_filter_page(&p->table, i, is_unexpired, &expiry);

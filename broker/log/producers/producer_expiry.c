@@ -7,7 +7,8 @@ enum { STEP_PAGES = 32, STEP_INTERVAL_MS = 1 };
 static bool expire_pages(struct log *log, int64_t *next_id, size_t *pages)
 {
     bool finished = producers_expire(log_edit_producers(log), env_now_ms(log->env),
-                                     log->config->producer_id_expiration_ms, next_id, pages);
+                                     log->config->producer_id_expiration_ms, log->high_watermark,
+                                     next_id, pages);
     producer_memory_recount(log);
     return finished;
 }

@@ -57,7 +57,7 @@ static void test_shared_table_ignores_later_changes(void **state)
             add_producer(&p, id, offset);
         }
         int64_t next_id = 0;
-        while (!producers_expire(&p, round * 10, 10, &next_id, &(size_t){3})) {
+        while (!producers_expire(&p, round * 10, 10, 0, &next_id, &(size_t){3})) {
         }
         assert_table_holds(&p.table, offsets, IDS);
         assert_table_holds(&shared, shared_offsets, IDS);
@@ -294,6 +294,8 @@ static void test_producer_state_is_charged(void **state)
 
 static void check_producers_for(struct log_fixture *fx, int minutes)
 {
+    assert_true(fixture_wait_written(fx));
+    log_set_high_watermark(fx->log, log_end(fx->log));
     for (int i = 0; i < minutes; i++) {
         log_expire_producers(fx->log);
         fixture_run(fx, 60000);
@@ -364,6 +366,42 @@ static void test_idle_producers_are_evicted(void **state)
     fixture_free(fx);
 }
 
+static void test_eviction_after_outage_and_restart(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.producer_id_expiration_ms = 86400000;
+    fx->config.segment_bytes = 1 << 20;
+    log_configure(fx->log, &fx->config);
+    memory_budget_configure(fx->env, (struct memory_limits){.budget_bytes = 4 << 20});
+    struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
+    int64_t next_id = 0;
+    int share = leak_producers(fx, alice, &next_id);
+
+    /* While the high watermark stands still, and just afterwards, the producers may be retrying. */
+    for (int i = 0; i < 4; i++) {
+        log_expire_producers(fx->log);
+        fixture_run(fx, 600000);
+    }
+    check_producers_for(fx, 14);
+    assert_true(log_has_producer(fx->log, 0));
+
+    /* Loaded producers have no owner, like those of a new leader, and end up filling the pool. */
+    for (int restart = 0; restart < 3; restart++) {
+        for (int minutes = 0; minutes < 180; minutes += 5) {
+            check_producers_for(fx, 5);
+            (void)leak_producers(fx, alice, &next_id);
+        }
+        check_producers_for(fx, 25);
+        assert_true(leak_producers(fx, alice, &next_id) >= share / 10 * 20 / (24 * 60));
+        assert_true(fixture_close(fx) && fixture_open(fx));
+        assert_int_equal(charged(alice), 0);
+    }
+    memory_account_unref(alice);
+    memory_budget_close(fx->env);
+    fixture_free(fx);
+}
+
 static void test_small_rolls_are_limited(void **state)
 {
     (void)state;
@@ -396,6 +434,7 @@ int main(void)
         cmocka_unit_test(test_expiry_runs_in_steps),
         cmocka_unit_test(test_producer_state_is_charged),
         cmocka_unit_test(test_idle_producers_are_evicted),
+        cmocka_unit_test(test_eviction_after_outage_and_restart),
         cmocka_unit_test(test_small_rolls_are_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
