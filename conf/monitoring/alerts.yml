@@ -23,6 +23,17 @@ groups:
             {{ $labels.job }} has {{ $value }} partition(s) without a leader.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasofflinepartitions
 
+      - alert: BarnabasLeaderCannotWrite
+        expr: |
+          kafka_server_replicamanager_leadercount > 0 and on (job, instance) (barnabas_log_dir_hung > 0 or
+          barnabas_log_dir_stall_seconds > 60 or barnabas_log_dir_free_bytes == 0)
+        for: 2m
+        labels: {severity: critical, condition: partitions_offline}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has a hung or full disk, and still leads partitions.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleadercannotwrite
+
       - alert: BarnabasUnderMinIsr
         expr: |
           kafka_server_replicamanager_underminisrpartitioncount > 0

@@ -312,7 +312,16 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "These partitions can be neither read nor written. `barnabas partition "
                 "list` shows their replicas; start a broker that was in sync. Only if none can "
                 "return, run `barnabas partition elect-unclean TOPIC-PARTITION`, which may lose "
-                "acknowledged records."}},
+                "acknowledged records."},
+        .alerts[1] = {.name = "BarnabasLeaderCannotWrite", .duration = "2m",
+            .expr = "kafka_server_replicamanager_leadercount > 0 and on (job, instance) "
+                "(barnabas_log_dir_hung > 0 or barnabas_log_dir_stall_seconds > 60 or "
+                "barnabas_log_dir_free_bytes == 0)",
+            .summary = "{{ $labels.instance }} has a hung or full disk, and still leads "
+                "partitions.",
+            .runbook = "The partitions that it leads on that disk take no writes; `barnabas "
+                "cluster check` shows whether there are any. Continue with "
+                "[BarnabasDiskHung](#barnabasdiskhung) or [BarnabasDiskFull](#barnabasdiskfull)."}},
     [MODEL_REASON_UNDER_MIN_ISR] = {
         .key = "under_min_isr", .severity = MODEL_HEALTH_CRITICAL,
         .what = "partitions under min ISR",

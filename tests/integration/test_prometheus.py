@@ -63,6 +63,7 @@ FAULTS = {
     'BackupHasLostRecords': {'barnabas_backup_loss_partitions{topic="t"}': ('_', '1+0')},
     'BackupOverdue': {'barnabas_backup_overdue_partitions{topic="t"}': ('_', '1+0')},
     'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
+    'LeaderCannotWrite': {'barnabas_log_dir_hung': ('1+0', '1+0'), 'kafka_server_replicamanager_leadercount': ('0+0', '1+0')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
     'WaitingForDiskSpace': {'barnabas_log_dir_waiting_bytes': ('0+0', '5+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('5+0', '5+0'), 'barnabas_log_dir_reclaimable_bytes': ('15+0', '0+0'),
@@ -278,9 +279,11 @@ class Prometheus(unittest.TestCase):
         self.assertEqual(set(FAULTS) | AFTER_A_CRASH, set(ALERT_NAMES))
         for name in re.findall(r'\b(?:kafka|process|barnabas)_\w+', read(ALERTS)):
             self.assertIn(name.removesuffix('_bucket'), DOCUMENTED)
+        causes = {'LeaderCannotWrite': 'DiskHung'}
         tests = [{'name': alert, 'interval': '1m',
                   'input_series': [{'series': name, 'values': values[faulty] + 'x30'} for name, values in series.items()],
-                  'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing", alertname!="BarnabasNodeDown"})', 'eval_time': '30m',
+                  'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing", alertname!="Barnabas%s"})' % causes.get(alert, 'NodeDown'),
+                                        'eval_time': '30m',
                                         'exp_samples': [{'labels': '{alertname="Barnabas%s"}' % alert, 'value': 1}] * faulty}]}
                  for alert, series in [*FAULTS.items(), *REDUCED_FAULTS.items()] for faulty in (0, 1)]
         subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)
