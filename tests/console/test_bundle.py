@@ -64,19 +64,28 @@ def test_a_bundle_has_no_secrets_or_records(tmp_path, request):
     run('quota', 'set', 'client=https://me:PLANTED13@app.invalid', 'produce=1MB')
     run('group', 'reset', 'https://me:PLANTED14@group.invalid', 'latest', 'orders')
     run('broker', 'alter-config', '1', 'listener.name.plaintext.ssl.key.password=PLANTED15')
+    # These reach the history and the list of failures.
+    for message in b'\0PLANTED18\0admin', b'\0admin\0PLANTED19', b'PLANTED20':
+        with broker.connect() as conn:
+            conn.call('SaslHandshake', 1, Mechanism='PLAIN')
+            assert conn.call('SaslAuthenticate', 1, AuthBytes=message)['ErrorCode']
+    for setting in 'plain.sasl.jaas.config=Module required password PLANTED21', 'ssl.keystore.key=PLANTED22', 'ssl.key.pasword=PLANTED23':
+        console(broker.address, *login, 'broker', 'alter-config', '1', 'listener.name.plaintext.' + setting)
     run('token', 'create')
     token_id = wait_for('the token', lambda: re.search(r'^(\S{22})\s', run('token', 'list'), re.M))[1]
     token = re.search(r'password="(.+?)"', run('token', 'export', '--', token_id))[1]
     status, files, gaps = bundle(broker.address, tmp_path / 'bundle.tar.gz', *login)
     for name, text in files.items():
-        assert 'PLANTED' not in text and token not in text, name
+        assert not re.findall('.*PLANTED.*', text) and token not in text, name
     assert 'me:[hidden]@idp.invalid' in files['nodes/1/settings.txt'] and 'me:[hidden]@group.invalid' in files['groups.json']
     assert '12345678' in files['export.yaml'] and 'barnabas_build_info{version="' in files['nodes/1/metrics.txt']
     assert (status, gaps) == (0, {})
     assert 'orders' in files['events.json'] and 'ssl.key.password' in files['events.json']
 
 
-@pytest.mark.parametrize('fault', [pytest.param(signal.SIGKILL, marks=pytest.mark.slow), pytest.param(signal.SIGSTOP, marks=[pytest.mark.long, pytest.mark.kills])])
+@pytest.mark.long
+@pytest.mark.kills
+@pytest.mark.parametrize('fault', [signal.SIGKILL, signal.SIGSTOP])
 def test_a_bundle_without_a_quorum_has_the_remaining_controller(tmp_path, fault):
     cluster = Cluster(4, *KAFKA_TIMEOUTS, controllers=2)
     for node in cluster.brokers[:2]:
@@ -94,6 +103,8 @@ def test_a_bundle_without_a_quorum_has_the_remaining_controller(tmp_path, fault)
     assert '\nprocess.roles=controller\n' in files['nodes/1/settings.txt'] and 'node_id="1"' in files['nodes/1/metrics.txt']
 
 
+@pytest.mark.long
+@pytest.mark.kills
 def test_no_file_is_replaced_or_left_partial(broker, tmp_path):
     (tmp_path / 'old').write_text('kept')
     (tmp_path / 'link').symlink_to('target')
@@ -106,6 +117,8 @@ def test_no_file_is_replaced_or_left_partial(broker, tmp_path):
     assert sorted(os.listdir(tmp_path)) == ['link', 'old'] and (tmp_path / 'old').read_text() == 'kept'
 
 
+@pytest.mark.long
+@pytest.mark.kills
 def test_metrics_requests_and_the_metrics_port_take_turns():
     endpoint = Endpoint()
     broker = Broker(endpoint.setting).start()
