@@ -6,6 +6,7 @@
  * UNKNOWN_TOPIC_OR_PARTITION until the topic exists. */
 
 #include "broker/api/handlers.h"
+#include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
 #include "broker/rpc/topic_creator.h"
@@ -137,6 +138,16 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
         throttling_admit_mutation(request, partitions)) {
         --*creations;
         api_create_topic(request, name);
+    }
+    /* A producer sends no Produce request for such a topic. Tools do not ask for its creation. */
+    const struct metadata_request *body = request->body;
+    if (body->allow_auto_topic_creation && !request->api->auto_create_topics) {
+        request_metrics_failure(
+            request, (struct client_failure){.kind = CLIENT_FAILURE_REJECTED_WRITE,
+                                             .resource_type = ACL_TOPIC,
+                                             .object = out->name,
+                                             .error = kafka_error_name(out->error_code),
+                                             .detail = "auto.create.topics.enable is false"});
     }
 }
 

@@ -76,11 +76,12 @@ static void take_tokens(const struct api_context *api, enum quota_kind kind,
 }
 
 static void report_starvation(const struct request *request, enum quota_kind kind,
-                              const struct token_bucket *bucket, int64_t wait_ms)
+                              const struct token_bucket *bucket, const char *effect,
+                              int64_t wait_ms)
 {
     if (kind != QUOTA_MUTATIONS && wait_ms > STARVATION_MS) {
         struct err_text detail;
-        err_set(&detail, "a quota of %.0f delays a request for %lld s", bucket->rate,
+        err_set(&detail, "a quota of %.0f %s %lld s", bucket->rate, effect,
                 (long long)(wait_ms / 1000));
         request_metrics_failure(
             request,
@@ -100,7 +101,9 @@ void throttling_check_batch_age(struct request *request, int64_t timestamp_ms)
     const struct token_bucket *bucket = bucket_of(request, kind);
     int64_t now_ms = env_timestamp_ms(request->api->env);
     if (bucket != NULL && timestamp_ms >= now_ms - BATCH_AGE_MAX_MS && timestamp_ms < now_ms) {
-        report_starvation(request, kind, bucket, now_ms - timestamp_ms);
+        report_starvation(request, kind, bucket,
+                          "delays batches whose age by the client's timestamps is",
+                          now_ms - timestamp_ms);
     }
 }
 
@@ -120,7 +123,7 @@ static void throttle(struct request *request, enum quota_kind kind,
     client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
     request->throttled_total_ms += added_ms;
     if (bucket != NULL) {
-        report_starvation(request, kind, bucket,
+        report_starvation(request, kind, bucket, "delays a request for",
                           MAX(request->throttled_total_ms, token_bucket_wait_ms(bucket, 0)));
         count_usage(
             request->api, kind, bucket,

@@ -360,8 +360,12 @@ bool memory_admit_audit(struct memory_account *account, size_t request_bytes)
 {
     if (audit_is_backlogged(false)) {
         int64_t size = (int64_t)audit_backlog_max_bytes();
-        return memory_spend_reserve(account, shared_limit_of(LIMIT_AUDIT_BACKLOG, size), 0,
-                                    AUDIT_OVERHEAD_BYTES + (int64_t)request_bytes);
+        bool is_admitted = memory_spend_reserve(account, shared_limit_of(LIMIT_AUDIT_BACKLOG, size),
+                                                0, AUDIT_OVERHEAD_BYTES + (int64_t)request_bytes);
+        if (!is_admitted) {
+            memory_report_refusal(account, "changes", shared_limits[LIMIT_AUDIT_BACKLOG].name);
+        }
+        return is_admitted;
     }
     if (account != NULL) {
         renew_allowances(account->budget, LIMIT_AUDIT_BACKLOG);

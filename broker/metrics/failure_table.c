@@ -74,7 +74,9 @@ static struct failure_entry *enter_failure(struct failure_entry *table,
     uint64_t key = hash_bytes(parts, sizeof parts);
     size_t set = 2 * (size_t)failure->kind + !has_user;
     struct failure_entry *entry = choose_entry(&table[set * SET_SIZE], key, owner, now_ms);
-    if (failure_entry_state(entry, now_ms) == CLIENT_FAILURE_ENDED) {
+    /* A client that retries slowly, or tries the brokers in turn, continues its entry. */
+    bool recurs = entry->key == key && now_ms - entry->last_ms <= LISTED_MS;
+    if (!recurs && failure_entry_state(entry, now_ms) == CLIENT_FAILURE_ENDED) {
         *entry = (struct failure_entry){.key = key,
                                         .owner = owner,
                                         .kind = failure->kind,

@@ -22,8 +22,10 @@ static const struct {
     {"RECORD_LIST_TOO_LARGE", "send smaller batches, or raise the topic's segment.bytes"},
     {"INVALID_TIMESTAMP", "compare the producer's clock and timestamps with the broker's clock"},
     {"REQUEST_TIMED_OUT", "check the followers, and the producer's request.timeout.ms"},
-    {"THROTTLING_QUOTA_EXCEEDED",
-     "make the application reuse its producers; its idle ones are evicted after 15 to 25 minutes"},
+    {"THROTTLING_QUOTA_EXCEEDED", "make the application reuse its producers; its idle ones are "
+                                  "evicted gradually after 15 minutes"},
+    {"UNKNOWN_TOPIC_OR_PARTITION", "create the topic, or correct its name in the client"},
+    {"audit_backlog", "find out why the broker's log is read or written too slowly"},
     {"TLS", "if the client is yours, check its security.protocol and both sides' certificates"},
 };
 
@@ -35,11 +37,12 @@ int client_failures_of_broker(const struct model *m, const struct model_broker *
 
 enum model_reason_id client_failure_reason(const struct model_client_failure *f)
 {
-    if (f->state < CLIENT_FAILURE_REPEATED) {
+    bool is_caused_by_cluster = f->kind < CLIENT_FAILURE_REJECTED_WRITE;
+    if (f->state < (is_caused_by_cluster ? CLIENT_FAILURE_BRIEF : CLIENT_FAILURE_REPEATED)) {
         return MODEL_REASON_NONE;
     }
     /* A rolling restart can repeat the cluster's own errors, and must raise no warning. */
-    return f->kind < CLIENT_FAILURE_REJECTED_WRITE && f->state != CLIENT_FAILURE_CONTINUOUS
+    return is_caused_by_cluster && f->state != CLIENT_FAILURE_CONTINUOUS
                ? MODEL_REASON_RECENT_FAILURES
                : REASONS[f->kind];
 }

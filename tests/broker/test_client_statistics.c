@@ -288,6 +288,9 @@ static void test_failure_states_and_access(void **state)
     assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_REPEATED);
     one_broker_run(server, 46000);
     assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_ENDED);
+    produce(bob, 10);
+    one_broker_run(server, 44000);
+    assert_int_equal(get_failure(admin, "shop")->state, CLIENT_FAILURE_REPEATED);
     one_broker_run(server, 560000);
     assert_null(find_failure(admin, "shop"));
     raw_conn_free(bob);
@@ -324,9 +327,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_traffic_by_client_and_partition),
-
                                        TEST(test_failure_states_and_access),
-
                                        TEST(test_noisy_clients_displace_no_failure),
                                        TEST(test_errors_and_throttling),
                                        TEST(test_authorization),

@@ -65,7 +65,7 @@ def start_with_listener(protocol, *settings):
 
 def test_mistakes_of_clients_are_notices():
     broker, apps = start_with_listener(
-        'SASL_PLAINTEXT', 'sasl.enabled.mechanisms=PLAIN', 'super.users=User:ANONYMOUS',
+        'SASL_PLAINTEXT', 'sasl.enabled.mechanisms=PLAIN', 'super.users=User:ANONYMOUS', 'auto.create.topics.enable=false',
         'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
         'listener.name.apps.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="hush";')
     with broker.connect() as admin:
@@ -87,6 +87,9 @@ def test_mistakes_of_clients_are_notices():
             conn.request(18, 99, b'')  # A client may try any version of ApiVersions.
             conn.request(1, 0, b'')
 
+    with broker.connect() as conn:
+        for name, is_producer in ('mistyped', True), ('described', False):
+            conn.call('Metadata', 9, Topics=[dict(Name=name)], AllowAutoTopicCreation=is_producer)
     with repeating(producer(broker, 'shop', 'orders', batch(1, 1000), Acks=0), producer(broker, 'starved', 'logs', batch(1, 8000)),
                    lambda: producer(broker, 'paced', 'logs', batch(1, 8000))(), reader('alice', 'hush'), reader('alice', 'wrong'),
                    reader('hush', 'alice'), old_client, lambda: Conn(apps, tls=ssl.create_default_context())):
@@ -96,11 +99,13 @@ def test_mistakes_of_clients_are_notices():
     assert ': barnabas topic delete' not in done.stdout and '\x1b' not in done.stdout
     listing = console(broker, 'client', 'list-failures').stdout
     print(listing)
+    assert 'mistyped' in listing and 'described' not in listing
     assert 'TLS' in listing and 'paced' not in listing and 'ApiVersions' not in listing
     assert 'hush' not in console(broker, 'client', 'list-failures', '--format', 'json').stdout + broker.log()
 
 
 @pytest.mark.long
+@pytest.mark.tenants
 def test_producer_leak_is_a_warning():
     broker = Broker('client.memory.max.bytes.per.principal=262144').start()
     with broker.connect() as conn:
@@ -109,6 +114,7 @@ def test_producer_leak_is_a_warning():
             records = batch_of([b'x'], idempotent_producer=(producer_id, 0))
             if conn.produce('orders', {0: records})[0][0] == 89:  # THROTTLING_QUOTA_EXCEEDED
                 break
+    assert 'requests failed recently' in console(broker, 'cluster', 'check').stdout
     with repeating(producer(broker, 'shop', 'orders', records)):
         done = check_until(broker, 'shared limit exhausted', 'client.memory.max.bytes.per.principal', 'client shop', 'reuse its producers')
     assert done.returncode == 1
@@ -116,6 +122,7 @@ def test_producer_leak_is_a_warning():
 
 
 @pytest.mark.long
+@pytest.mark.tenants
 def test_full_listener_is_a_warning():
     broker, apps = start_with_listener('PLAINTEXT', 'listener.name.apps.max.connections=1')
     with Conn(apps), Conn(apps):
@@ -123,6 +130,7 @@ def test_full_listener_is_a_warning():
 
 
 @pytest.mark.long
+@pytest.mark.tenants
 def test_failing_writes_are_a_warning():
     cluster = Cluster(2, controllers=1).start()
     cluster.command('topic', 'create', 'orders', '1', '2', 'min.insync.replicas=2')
@@ -133,6 +141,7 @@ def test_failing_writes_are_a_warning():
 
 
 @pytest.mark.long
+@pytest.mark.tenants
 def test_quota_starves_pipelined_requests(broker):
     """librdkafka sends many small requests, of which none is throttled for long."""
     with broker.connect() as admin:
