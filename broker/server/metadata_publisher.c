@@ -70,22 +70,41 @@ static void record_leader(struct broker *broker, int32_t leader_id, int32_t epoc
                    epoch);
 }
 
+static void warn_no_leader(struct broker *broker)
+{
+    if (quorum_lacks_metadata(broker->quorum)) {
+        env_warn(broker->env,
+                 "metadata quorum: still no leader. This node holds partitions, but the metadata "
+                 "log in %s is empty, so it joins a quorum but does not create a cluster. Start "
+                 "the other controllers, or " QUORUM_MISSING_METADATA_REMEDY,
+                 broker->settings->metadata_dir);
+    } else {
+        env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
+                              "majority of the voters, or all of them in a new cluster");
+    }
+    if (quorum_leader(broker->quorum) < 0) {
+        duplicate_leader_check(broker);
+    }
+}
+
 static void watch_quorum(struct env_timer *timer)
 {
-    enum { LOST_AFTER_S = 5 };
     struct broker *broker = CONTAINER_OF(timer, struct broker, quorum_watch);
     const struct quorum *quorum = broker->quorum;
     env_timer_after(broker->env, timer, 1000);
     if (quorum_has_live_leader(quorum) && quorum_leader(quorum) >= 0) {
-        if (broker->leaderless_s >= LOST_AFTER_S) {
+        if (broker->leaderless_s >= QUORUM_LOST_AFTER_S) {
             /* The outage may end long after the election, so this event is no copy of that one. */
             record_leader(broker, quorum_leader(quorum), quorum_epoch(quorum), -1);
         }
         broker->leaderless_s = 0;
-    } else if (++broker->leaderless_s == LOST_AFTER_S) {
+    } else if (++broker->leaderless_s == QUORUM_LOST_AFTER_S) {
         history_record(broker->env, &(struct history_event){.kind = HISTORY_QUORUM_LOST},
                        "node %d has reached no leader of the metadata quorum for %d s",
-                       broker->node_id, LOST_AFTER_S);
+                       broker->node_id, QUORUM_LOST_AFTER_S);
+    }
+    if (broker->leaderless_s % (PEERS_WARNING_INTERVAL_MS / 1000) == QUORUM_LOST_AFTER_S) {
+        warn_no_leader(broker);
     }
 }
 
@@ -382,23 +401,6 @@ void metadata_publisher_start(struct broker *broker)
     run_slice(&p->resume);
 }
 
-static void warn_no_leader(struct env_timer *timer)
-{
-    struct broker *broker = CONTAINER_OF(timer, struct broker, no_leader_warning);
-    if (quorum_lacks_metadata(broker->quorum)) {
-        env_warn(broker->env,
-                 "metadata quorum: still no leader. This node holds partitions, but the metadata "
-                 "log in %s is empty, so it joins a quorum but does not create a cluster. Start "
-                 "the other controllers, or " QUORUM_MISSING_METADATA_REMEDY,
-                 broker->settings->metadata_dir);
-    } else {
-        env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
-                              "majority of the voters, or all of them in a new cluster");
-    }
-    env_timer_after(broker->env, timer, PEERS_WARNING_INTERVAL_MS);
-    duplicate_leader_check(broker);
-}
-
 static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 {
     struct broker *broker = ctx;
@@ -408,12 +410,9 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
             broker->recorded_epoch = epoch;
             record_leader(broker, leader_id, epoch, epoch);
         }
-        env_timer_cancel(broker->env, &broker->no_leader_warning);
         duplicate_leader_cancel(broker);
-    } else if (broker->phase < BROKER_STOPPING && !env_timer_armed(&broker->no_leader_warning)) {
+    } else if (broker->phase < BROKER_STOPPING && broker->leaderless_s < QUORUM_LOST_AFTER_S) {
         env_info(broker->env, "metadata quorum: no leader in epoch %d yet", epoch);
-        broker->no_leader_warning.fire = warn_no_leader;
-        env_timer_after(broker->env, &broker->no_leader_warning, PEERS_WARNING_DELAY_MS);
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
         server_begin_serving(broker); /* A controller-only node does not register as a broker. */

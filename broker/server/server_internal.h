@@ -143,8 +143,7 @@ struct broker {
     struct image *bootstrap; /* The records that were chosen at formatting, or NULL. */
 
     struct socket_server sockets;
-    struct env_timer no_leader_warning; /* Armed while the metadata quorum has no leader. */
-    struct voter_query *leader_query;   /* Private to duplicate_leader.c. */
+    struct voter_query *leader_query; /* Private to duplicate_leader.c. */
     struct warning_limit fenced_warning;
     struct warning_limit group_lag_warning;
 
@@ -160,7 +159,7 @@ struct broker {
     struct clock_check *clock_check; /* NULL until the directories are formatted. */
     struct node_history *history;    /* NULL for `barnabasd format`, as is the next field. */
     struct image_observer *metadata_events;
-    struct env_timer quorum_watch; /* Records a lost quorum in the history. */
+    struct env_timer quorum_watch; /* Counts leaderless_s, and reports a lost quorum. */
     int64_t leaderless_s;
     int32_t recorded_epoch; /* The last epoch whose leader this process has recorded. */
     struct own_principals own_principals;
@@ -230,6 +229,17 @@ void server_begin_serving(struct broker *broker);
 static inline struct log_dir *server_metadata_dir(const struct broker *broker)
 {
     return broker->dirs[broker->settings->metadata_dir_index];
+}
+
+enum { QUORUM_LOST_AFTER_S = 5 };
+
+/* Returns the quorum leader to show to operators, or -1. Without a majority no new epoch begins
+ * (KIP-996), so quorum_leader() keeps naming a leader that has stopped. */
+static inline int32_t server_reachable_leader(const struct broker *broker)
+{
+    bool is_lost =
+        broker->leaderless_s >= QUORUM_LOST_AFTER_S && !quorum_has_live_leader(broker->quorum);
+    return is_lost ? -1 : quorum_leader(broker->quorum);
 }
 
 /* Returns true if the metadata names no other voter or broker. The quorum must be open. */

@@ -40,7 +40,7 @@ static struct broker_status describe_startup(const struct broker *broker)
     if (quorum_refuses_peers(broker->quorum)) {
         return in_progress("starting: the controllers have another metadata history; see the log");
     }
-    if (quorum_leader(broker->quorum) < 0) {
+    if (server_reachable_leader(broker) < 0) {
         return in_progress("starting: waiting for a leader of the metadata quorum%s",
                            quorum_lacks_metadata(broker->quorum)
                                ? "; this node has partitions but no metadata"
@@ -72,7 +72,7 @@ static const char *describe_outage(const struct broker *broker)
 {
     /* A broker stays ready without a quorum, because it still serves its partitions. */
     if (!(broker->settings->roles & BROKER_ROLE_BROKER)) {
-        return quorum_leader(broker->quorum) < 0 ? "the metadata quorum has no leader" : NULL;
+        return server_reachable_leader(broker) < 0 ? "the metadata quorum has no leader" : NULL;
     }
     const struct image_broker *registered = image_broker(broker->image, broker->node_id);
     if (registered == NULL || broker->registration.phase == REGISTRATION_LOST) {
@@ -89,7 +89,7 @@ static const char *describe_running(const struct broker *broker)
     if (quorum_refuses_peers(broker->quorum)) {
         return "serving; the controllers have another metadata history; see the log";
     }
-    if (quorum_leader(broker->quorum) < 0) {
+    if (server_reachable_leader(broker) < 0) {
         return "serving; the metadata quorum has no leader";
     }
     for (int i = 0; i < broker->all_dir_count; i++) {

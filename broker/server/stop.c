@@ -132,7 +132,6 @@ void stop_cancel_tasks(struct broker *broker)
     while (broker->scrape != NULL) {
         scrape_finish(broker);
     }
-    env_timer_cancel(broker->env, &broker->no_leader_warning);
     env_timer_cancel(broker->env, &broker->quorum_watch);
     cluster_id_cancel(broker);
     duplicate_leader_cancel(broker);

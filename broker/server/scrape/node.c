@@ -275,7 +275,7 @@ static void add_quorum(const struct broker *broker, struct samples *out)
                                                             voter->id != broker->node_id);
     samples_add(out, METRIC_QUORUM_STATE,
                 samples_label(out, NULL, "state", is_observer ? "observer" : states[role]), 1);
-    samples_add(out, METRIC_QUORUM_LEADER, NULL, quorum_leader(quorum));
+    samples_add(out, METRIC_QUORUM_LEADER, NULL, server_reachable_leader(broker));
     samples_add(out, METRIC_QUORUM_VOTE, NULL, quorum_voted_id(quorum));
     samples_add(out, METRIC_QUORUM_EPOCH, NULL, quorum_epoch(quorum));
     samples_add(out, METRIC_QUORUM_VOTERS, NULL, voters->count);
