@@ -98,7 +98,12 @@ static void log_change(struct node_link *link)
         event.kind = HISTORY_LINK_FAILED;
         err_set(&text, "the link to %s %d at %s is down (%s): %s", role_of(link), link->key.peer_id,
                 link->address, link_state_name(link->state), link->message.text);
-        env_warn(env, "%s; if that node is running, %s", text.text, link_state_remedy(link->state));
+        if (env_logger(env) != NULL) {
+            struct logger unrecorded = *env_logger(env);
+            unrecorded.on_warning = NULL; /* The history gets the event instead. */
+            logger_warn(&unrecorded, "%s; if that node is running, %s", text.text,
+                        link_state_remedy(link->state));
+        }
     } else if (link->state == LINK_OK && link->is_failure_logged) {
         event.kind = HISTORY_LINK_RESTORED;
         err_set(&text, "the link to %s %d at %s works again", role_of(link), link->key.peer_id,
@@ -372,12 +377,13 @@ static void list_links(struct broker *broker, struct request *request,
                        struct describe_links_response *response)
 {
     const struct describe_links_request *body = request->body;
+    bool can_repeat_all = HASH_COUNT(broker->link_probes.links) <= INTERVAL_MS / SPACING_MS;
     API_RESERVE(request, response->links, HASH_COUNT(broker->link_probes.links));
     HASH_FOREACH(link, broker->link_probes.links) {
         int64_t age_ms = link->probed_ms < 0 ? -1 : env_now_ms(broker->env) - link->probed_ms;
         enum link_state state = link->state;
         if (state == LINK_OK && body->max_age_ms >= 0 && age_ms > body->max_age_ms &&
-            choose_delay_ms(link, LINK_OK) == INTERVAL_MS) {
+            (link->key.is_controller || can_repeat_all)) {
             state = LINK_UNKNOWN;
             link->due_ms = MIN(link->due_ms, env_now_ms(broker->env));
         } else if (state != LINK_OK) {

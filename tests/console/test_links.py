@@ -14,6 +14,7 @@ from tests.support.software import older_release
 
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
 WARNING, CRITICAL = 1, 2
+LINK_UNKNOWN = 0
 
 
 def on_own_hosts(test):
@@ -89,6 +90,7 @@ def test_a_broker_that_no_follower_reaches():
     assert 'nodes 1, 2 cannot reach broker 3 at 10.77.0.4:9092 (silent)' in text and 'firewall' in text
     for command in 'partition elect', 'partition elect orders-0', 'partition lead orders-0 3':
         assert expect(cluster, command + ' --dry-run', 'Cannot move leadership: node . cannot reach broker 3')[0] != 0
+    assert ', 0 eligible' in run(cluster, 'partition elect --dry-run')[1]
     assert expect(cluster, 'broker check 1', 'not safe.* while node 2 cannot reach broker 3')[0] == CRITICAL
     expect(cluster, 'cluster what-if --broker 1', 'repair the link from broker 2 to 3')
     expect(cluster, 'broker check 3', 'is safe to restart')
@@ -195,6 +197,7 @@ def test_a_wrong_password():
     assert cluster.broker(1).log().count('authentication failed') <= 3
     wait_for_links(cluster, 3, {(2, 1, 'broker'): 'login'})
     assert 'cannot log in' not in cluster.broker(2).log()
+    assert 'if that node is running, check that listener' not in expect(cluster, 'cluster list-events', r'is down \(login\)')[1]
 
 
 @pytest.mark.long
@@ -203,3 +206,12 @@ def test_a_node_of_the_previous_release():
     cluster.broker(3).software = older_release()
     assert wait_for_links(start_with_topic(cluster), 8, {})[1, 3, 'broker']['round_trip_us'] is None
     assert expect(cluster, 'broker check 1', 'is safe to restart.*not every node probes its links')[0] == 0
+
+
+@pytest.mark.long
+def test_a_node_with_over_ten_links_repeats_its_probes_for_a_verdict():
+    cluster = Cluster(10, *KAFKA_TIMEOUTS, controllers=3).start()
+    wait_for_links(cluster, 117, {})
+    links = cluster.broker(10).connect().call('DescribeLinks', 0, IncludesWorking=True, MaxAgeMs=0)['Links']
+    assert len(links) == 12 and all(link['State'] == LINK_UNKNOWN or link['AgeMs'] == 0 for link in links)
+    expect(cluster, 'broker check 1', 'is safe to restart')

@@ -4,6 +4,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
+#include "console/model/links.h"
 
 static void validate(struct action_plan *plan, const struct model *m,
                      const struct model_partition *p, int to)
@@ -154,13 +155,17 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
     }
     plan->phases = 1u << ACTION_PHASE_LEADERS;
     action_reserve_rows(plan, m);
+    int cut_count = 0; /* The engine will skip these rows. */
     FOR_EACH_PARTITION(p, m) {
         if (is_selected(spec, p)) {
             add_row(plan, m, p);
+            cut_count += plan->rows[plan->row_count - 1].skip_reason == NULL &&
+                         p->leader != MODEL_NO_BROKER &&
+                         links_find_cut_follower(m, p, p->replicas[0].broker) != NULL;
         }
     }
     PLAN_DETAIL(plan, "partitions", "%d not on the preferred leader, %d eligible for election",
-                plan->row_count, plan->change_count);
+                plan->row_count, plan->change_count - cut_count);
     if (plan->row_count == 0) {
         PLAN_NOTHING_TO_DO(plan, "every partition is on its preferred leader.");
     } else if (plan->change_count == 0) {
