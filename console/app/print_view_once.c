@@ -14,7 +14,6 @@
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
-#include "console/model/advice.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 #include "console/model/freshness.h"
@@ -245,8 +244,12 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
     enum { RETRY_MS = 2000 };
     struct command_target target;
     struct err_text text;
+    /* The first poll ends before its probe shows whether a fenced broker is running. */
+    bool awaits_probe = m->taken_ms == m->first_ms &&
+                        ARRAY_ANY(b, m->brokers, m->broker_count,
+                                  b->fenced && broker_status_of(b)->contact == CONTACT_UNKNOWN);
     bool retries = view_ops_of(o->view)->rows_from != MODEL_CONNECT &&
-                   model_count(m).brokers_missing == 0 &&
+                   (model_count(m).brokers_missing == 0 || awaits_probe) &&
                    m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&
                    command_target_parse(&target, o->command, o->words, o->word_count, &text) &&
                    listing_gaps_find(m, &target.view, 0).counts[GAP_INCOMPLETE] > 0;
@@ -316,7 +319,7 @@ static void format_poll_error(const struct once *o, const struct options *option
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s%s",
              (double)options->timeout_ms / 1000.0,
              TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error),
-             options->check ? ". " NO_NODE_ADVICE : "");
+             options->check ? ". If the nodes cannot start, their logs give the remedy" : "");
 }
 
 /* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it

@@ -25,4 +25,3 @@ void advice_print(const char *text, const char *options, FILE *to);
 #define LOST_METADATA_ADVICE                                                                       \
     "if no node has the metadata, stop them all and run `barnabasd format --config FILE "          \
     "--keep-partitions` on each"
-#define NO_NODE_ADVICE "If the nodes cannot start, their logs say why; " LOST_METADATA_ADVICE

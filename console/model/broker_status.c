@@ -3,6 +3,7 @@
 #include "console/model/broker_pauses.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
+#include "console/model/links.h"
 #include "console/model/throughput.h"
 
 enum {
@@ -234,11 +235,22 @@ const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX]
     return b->alive ? "not responding" : broker_state_label(b);
 }
 
+/* A firewall may reject only the console, so a node must confirm the refusal if any node probes. */
+static bool has_stopped(const struct model *m, const struct model_broker *b)
+{
+    bool is_confirmed =
+        !ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_READ);
+    FOR_EACH_LINK_PROBLEM(link, m) {
+        is_confirmed |= link->to == b->id && link->state == LINK_REFUSED;
+    }
+    return is_confirmed && broker_status_of(b)->contact == CONTACT_REFUSED;
+}
+
 bool broker_may_hide_controller(const struct model *m)
 {
     return ARRAY_ANY(b, m->brokers, m->broker_count,
-                     b->alive && b->unresponsive_since_ms != 0 &&
-                         broker_status_of(b)->contact != CONTACT_REFUSED);
+                     b->alive ? b->unresponsive_since_ms != 0 && !has_stopped(m, b)
+                              : broker_is_fenced_but_running(b) && !broker_has_old_metadata(b));
 }
 
 bool broker_is_suspect(const struct model *m, const struct model_broker *b)

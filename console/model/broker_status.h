@@ -144,7 +144,7 @@ bool broker_is_fenced_but_running(const struct model_broker *b);
 bool broker_has_old_metadata(const struct model_broker *b);
 /* Completes "broker 3 is ..." for a broker that is not alive or does not respond. */
 const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX]);
-/* Returns true if a broker that the console cannot reach may still have a controller. */
+/* Returns true if a broker that the console could not ask may still have a controller. */
 bool broker_may_hide_controller(const struct model *m);
 /* Returns true if a few more polls would show whether the broker is slow. */
 bool broker_needs_samples(const struct model *m, const struct model_broker *b);

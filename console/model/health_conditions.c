@@ -2,7 +2,6 @@
 
 #include "common/base/disk_account.h"
 #include "common/wire/node_conditions.h"
-#include "console/model/advice.h"
 #include "console/model/backup.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
@@ -292,7 +291,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "cluster_unreachable", .severity = MODEL_HEALTH_CRITICAL,
         .what = "no broker is responding",
         .cause = "the brokers are down, or the console cannot reach them",
-        .advice = "check brokers and network. " NO_NODE_ADVICE,
+        .advice = "check brokers and network",
         .alerts[0] = {.name = "BarnabasClusterDown", .duration = "1m",
             .expr = "max by (job) (up{job=~\"barnabas.*\"}) == 0",
             .summary = "No node of {{ $labels.job }} responds to scrapes.",

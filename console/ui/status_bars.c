@@ -3,7 +3,6 @@
 #include <time.h>
 
 #include "console/cluster/registry_api.h"
-#include "console/model/advice.h"
 #include "console/model/freshness.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
@@ -452,11 +451,6 @@ static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bot
         bool highlighted = has_names ? i == 1 : i >= 2;
         screen_put(s, row, 2, highlighted ? STYLE_EMPHASIS : STYLE_NORMAL,
                    has_names ? named[i] : others[i]);
-    }
-    enum { ADVICE_ROWS = 4 }; /* A command must not be cut off. */
-    if (row + ADVICE_ROWS < bottom) {
-        panel_draw_text(s, (struct area){row + 1, 2, ADVICE_ROWS, screen_columns(s) - 4}, STYLE_DIM,
-                        NO_NODE_ADVICE ".");
     }
 }
 

@@ -5,10 +5,11 @@ Source: console/docs/guide.md, "Old metadata and unreachable nodes", and KIP-919
 import json
 import os
 import subprocess
+import urllib.request
 
 import pytest
 
-from tests.support.cluster import Cluster, wait_for
+from tests.support.cluster import Cluster, free_ports, wait_for
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.software import KAFKA, THIS_BUILD, older_release
@@ -55,6 +56,7 @@ def test_a_fenced_bootstrap_broker_is_avoided_and_reported(software):
     status, output = run(cluster, stale, 'broker check 2 --standard-apis')
     assert status == 2 and 'not safe to restart' in output
     assert 'broker 3 is running, but fenced' in output and 'old metadata' in output and 'start the broker' not in output
+    assert 'broker 3 is fenced' in run(cluster, stale, 'topic list')[1]
     assert run(cluster, stale, 'topic create later 1 2')[0] == 0
 
 
@@ -91,6 +93,40 @@ def test_a_leader_that_only_the_console_cannot_reach_is_no_lost_quorum():
         status, output = run(cluster, cluster.broker(leader % 3 + 1).controller_address, command)
         assert status == 3 and 'lost' not in output
         assert f'cannot connect to controller {leader}' in output or f'controller {leader} cannot be reached' in output
+
+
+@pytest.mark.root
+@pytest.mark.long
+def test_a_refusal_that_only_the_console_meets_is_no_lost_quorum():
+    cluster = Cluster(2, controllers=1, own_hosts=True)
+    hidden, asked = cluster.brokers
+    hidden.settings.append('advertised.listeners=PLAINTEXT://%s:1' % cluster.network.ip_address(1))
+    cluster.start().network.isolate(2, [1])
+    asked.wait_log('link to controller 1')
+    asked.wait_log('still no leader')
+    output = wait_for_output(cluster, asked.address, 'cluster check', 'no controller')[1]
+    assert 'Connection refused' in output and 'is lost' not in output and 'barnabasd format' not in output
+    assert 'barnabasd format' not in run(cluster, '10.77.0.2:1', 'cluster check --timeout 1')[1]
+
+
+@pytest.mark.long
+def test_the_last_voter_stops_naming_a_dead_leader():
+    cluster = Cluster(2)
+    ports = free_ports(2)
+    for node, port in zip(cluster.brokers, ports):
+        node.settings.append('metrics.listener=127.0.0.1:%d' % port)
+    leader = cluster.start().active_controller()
+    survivor = cluster.broker(3 - leader.node_id)
+
+    def names_no_leader():
+        with urllib.request.urlopen('http://127.0.0.1:%d/metrics' % ports[survivor.node_id - 1]) as response:
+            return b'raft_metrics_current_leader -1' in response.read()
+    leader.kill9()
+    survivor.wait_log('still no leader')
+    wait_for('the metric shows no leader', names_no_leader)
+    wait_for_output(cluster, survivor.address, 'cluster check', 'the metadata quorum is lost')
+    leader.start()
+    wait_for('the metric shows a leader', lambda: not names_no_leader())
 
 
 @pytest.mark.long

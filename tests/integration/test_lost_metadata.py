@@ -186,11 +186,11 @@ def test_three_nodes_recover_by_following_the_advice(writer):
         node.software = THIS_BUILD
         node.settings += EXPIRING
         node.start(wait=False)
-    assert OFFLINE_STEP in refusal(first, 'cluster', 'check', '--timeout', '1')
+    assert 'their logs give the remedy' in refusal(first, 'cluster', 'check', '--timeout', '1')
     first.wait_log(OFFLINE_STEP)
     for node in cluster.brokers:
         node.stop()
-    assert OFFLINE_STEP in refusal(first, 'cluster', 'check', '--timeout', '0.2')
+    assert 'their logs give the remedy' in refusal(first, 'cluster', 'check', '--timeout', '0.2')
     for node in cluster.brokers:
         assert "`barnabas topic adopt '*'`" in keep_partitions(node)
     cluster.start()
