@@ -63,10 +63,11 @@ class Clients:
             self._record(operation, started, str(error))
 
     def _config(self, client_id, *settings):
-        """The short intervals keep a client's own delays from looking like an outage."""
+        """The delays are too short to look like an outage, and long enough that retries take little CPU time."""
         return dict(setting.split('=', 1) for setting in (
             'bootstrap.servers=' + self.cluster.bootstrap, 'client.id=' + client_id, 'log_level=0', 'reconnect.backoff.max.ms=2000',
             'topic.metadata.refresh.interval.ms=5000', 'metadata.max.age.ms=900000', 'socket.connection.setup.timeout.ms=5000',
+            'reconnect.backoff.ms=1000', 'retry.backoff.ms=400', 'topic.metadata.refresh.fast.interval.ms=400',
             'socket.timeout.ms=%d' % (TIMEOUT_S * 1000), *self.cluster.client_settings, *settings))
 
     def _producer(self, client_id, *settings):
@@ -102,7 +103,7 @@ class Clients:
                 producer.poll(0)
 
     def _connect_and_produce(self):
-        while not self.stopping.wait(4):
+        while not self.stopping.wait(6):
             producer = self._producer('job')
             self._send(producer, 'orders', 'connect and write')
             producer.flush(TIMEOUT_S)

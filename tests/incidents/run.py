@@ -13,11 +13,12 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 from pathlib import Path
 
-from tests.incidents.checks import OK, OUTAGE_S, Operator, Report
+from tests.incidents.checks import OK, OUTAGE_S, Operator, Report, poll
 from tests.incidents.clients import Clients
 from tests.incidents.deployment import LAYOUTS, Deployment
 from tests.incidents.faults import KINDS
@@ -26,6 +27,8 @@ from tests.support.downloads import confluent_kafka
 from tests.support.programs import BUILD, ROOT, need
 
 SEED_TIMEOUT_S = 1200
+MAX_LOAD_PER_CORE = 5
+STARTING = threading.Lock()
 FEW_PARTITIONS = 'offsets.topic.num.partitions=4', 'transaction.state.log.num.partitions=4'  # These save CPU time.
 EXERCISES = 'incidents in which clients failed', 'restarts', 'restarts refused', 'advised changes that were applied'
 
@@ -139,8 +142,9 @@ def run_worker(options):
 
 def run_seed(options, seed):
     """Runs a worker, prints its result, and returns its counts."""
-    if seed - options.seed < options.jobs:
-        time.sleep(2 * (seed - options.seed))  # A cluster needs the most CPU time while it starts.
+    with STARTING:  # Clusters that starve each other of CPU time have outages that no seed asked for.
+        time.sleep(0 if seed == options.seed else 5)
+        poll(lambda: seed == options.seed or os.getloadavg()[0] < MAX_LOAD_PER_CORE * os.cpu_count(), 40)
     folder, started = options.output.absolute() / (('healthy-%d' if options.healthy else '%d') % seed), time.monotonic()
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -162,7 +166,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--seed', type=int, default=0, help='the first seed')
     parser.add_argument('--count', type=int, default=1, help='the number of seeds')
-    parser.add_argument('--jobs', type=int, default=12, help='the number of clusters that run at once')
+    parser.add_argument('--jobs', type=int, default=12, help='the most clusters that run at once; fewer on a busy machine')
     parser.add_argument('--healthy', type=int, default=0, metavar='SECONDS', help='inject no fault, and fail on any warning')
     parser.add_argument('--output', type=Path, default=BUILD / 'incidents', help='the folder for the transcripts and logs of failed seeds')
     parser.add_argument('--keep', action='store_true', help='also keep those of the seeds that pass')
