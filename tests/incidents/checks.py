@@ -47,7 +47,7 @@ class Report:
     def require(self, condition, rule, evidence):
         if not condition:
             logging.error('VIOLATION: %s: %s', rule, evidence)
-            self.violations.setdefault(rule, str(evidence))
+            self.violations.setdefault(rule, '(load average %d) %s' % (os.getloadavg()[0], evidence))
 
 
 class Operator:

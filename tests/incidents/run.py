@@ -49,7 +49,7 @@ def run_incident(seed, folder, report):
     layout = rng.choice(first.layouts)
     second = rng.choice([kind for kind in KINDS if layout in kind.layouts]) if rng.random() < 0.25 else None
     kinds = [kind for kind in KINDS if kind in (first, second)]
-    is_secure = rng.random() < 0.25 or any(kind.needs_security for kind in kinds)
+    is_secure = rng.random() < 0.15 or any(kind.needs_security for kind in kinds)
     report.description = layout + (', secure' if is_secure else '')
     cluster = Deployment(layout, *FEW_PARTITIONS, is_secure=is_secure, shares_listener=rng.random() < 0.3, own_clock=True, disk_bytes=512 << 20)
     start(cluster, folder)
@@ -94,7 +94,8 @@ def run_healthy(seed, folder, report, seconds):
     store.mkdir()
     resources.on_close(lambda: shutil.rmtree(store))
     cluster = Deployment(layout, 'remote.log.storage.system.enable=true', 'rsm.config.storage.root=%s' % store,
-                         'rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage', is_secure=True)
+                         'rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage',
+                         'remote.backup.target.min.ms=60000', is_secure=True)
     start(cluster, folder, orders='remote.storage.enable=true segment.bytes=2000000 local.retention.ms=30000',
           payments='remote.storage.enable=true remote.backup.target.ms=60000')
     clients = Clients(cluster, burst=50)
@@ -143,8 +144,8 @@ def run_worker(options):
 def run_seed(options, seed):
     """Runs a worker, prints its result, and returns its counts."""
     with STARTING:  # Clusters that starve each other of CPU time have outages that no seed asked for.
-        time.sleep(0 if seed == options.seed else 5)
-        poll(lambda: seed == options.seed or os.getloadavg()[0] < MAX_LOAD_PER_CORE * os.cpu_count(), 40)
+        time.sleep(4)
+        poll(lambda: options.count == 1 or os.getloadavg()[0] < MAX_LOAD_PER_CORE * os.cpu_count(), 40)
     folder, started = options.output.absolute() / (('healthy-%d' if options.healthy else '%d') % seed), time.monotonic()
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -177,8 +178,10 @@ def main():
     if options.worker:
         run_worker(options)
     totals = collections.Counter(dict.fromkeys(() if options.healthy else EXERCISES, 0))
+    seeds = list(range(options.seed, options.seed + options.count))
+    random.Random(0).shuffle(seeds)  # The kinds that need TLS are adjacent, and take four times the CPU time.
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        for counts in pool.map(lambda seed: run_seed(options, seed), range(options.seed, options.seed + options.count)):
+        for counts in pool.map(lambda seed: run_seed(options, seed), seeds):
             totals.update(counts)
     for name, count in sorted(totals.items()):
         print('%8d  %s' % (count, name))
