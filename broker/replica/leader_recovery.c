@@ -24,6 +24,7 @@
  *   the last known leader, it then asks the object store (restore.c). */
 #include "broker/replica/leader_recovery.h"
 
+#include "broker/env/history_event.h"
 #include "broker/replica/compaction.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/isr.h"
@@ -314,6 +315,24 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
     }
 }
 
+/* The replica that has the records would report their truncation, but it may never return. */
+static void record_accepted_loss(const struct leader_recovery *recovery)
+{
+    const struct replica *replica = recovery->replica;
+    struct history_event event = {.kind = HISTORY_RECORDS_LOST,
+                                  .object_type = HISTORY_OBJECT_TOPIC,
+                                  .name = replica->topic,
+                                  .partition = &replica->key.partition,
+                                  .count = recovery->committed_end - log_end(replica->log)};
+    if (event.count > 0) {
+        history_record(replica->manager->env, &event,
+                       "broker %d leads %s-%d without the committed offsets %lld to %lld, because "
+                       "unclean.leader.election.enable is true",
+                       replica->manager->config.broker_id, replica->topic, replica->key.partition,
+                       (long long)log_end(replica->log), (long long)recovery->committed_end - 1);
+    }
+}
+
 static void check_waiting(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
@@ -343,6 +362,7 @@ static void check_waiting(struct leader_recovery *recovery, int64_t now)
                          "broker %d, which is unavailable",
                          replica->topic, replica->key.partition, (long long)log_end(replica->log),
                          unanswered->id);
+        record_accepted_loss(recovery);
         replica_begin_leading(replica);
     }
 }

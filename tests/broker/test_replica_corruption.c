@@ -1,5 +1,6 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
+#include "broker/history/node_history.h"
 #include "broker/log/format/gap_index.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
@@ -362,6 +363,7 @@ static void test_batch_without_copy(void **state)
     enum err result = ERR_TIMEOUT;
     log_skip_damage(replica_log(brokers_replica(t, leader, "t")), 7, 8, on_skipped, &result);
     brokers_run(t, 6000);
+    assert_int_equal(node_history_loss_count(brokers_get(t, leader)->broker->history), 1);
     assert_int_equal(result, ERR_NONE);
     check_fully_replicated(t, "t", RECORDS);
     three_brokers_free(t);
@@ -1132,6 +1134,24 @@ static void test_recovering_leader_meets_damaged_source(void **state)
     }
 }
 
+/* No election is unclean, and the replica that would report the truncation never returns. */
+static void test_recovering_leader_reports_an_accepted_loss(UNUSED void **state)
+{
+    struct three_brokers *t = restore_leader(brokers_stop);
+    flip_segment_bit(t, 2, "t", 5 * log_bytes(replica_log(brokers_replica(t, 1, "t"))) + IN_BODY);
+    brokers_start(t, 2);
+    brokers_run(t, 20000);
+    brokers_kill(t, 2);
+    brokers_run(t, 20000);
+    const struct node_history *history = brokers_get(t, 1)->broker->history;
+    assert_int_equal(node_history_loss_count(history), 0);
+    brokers_set_topic_config(t, "t", "unclean.leader.election.enable", "true");
+    brokers_run(t, 60000);
+    assert_in_range(brokers_read(t, 1, "t", 0), 1, 5);
+    assert_int_equal(node_history_loss_count(history), 1);
+    three_brokers_free(t);
+}
+
 /* Both topics have their records in leader epoch 0, so the logs would not seem to diverge. */
 static void a_log_without_a_topic_id_does_not_join_a_recreated_topic(void **state)
 {
@@ -1215,6 +1235,7 @@ int main(void)
         cmocka_unit_test(test_new_copy_of_meta_properties_is_durable),
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),
+        cmocka_unit_test(test_recovering_leader_reports_an_accepted_loss),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),
         cmocka_unit_test(test_copy_without_spare_replica),
     };

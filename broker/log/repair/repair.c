@@ -168,6 +168,8 @@ static void report_result(struct log *log, const struct repair_task *t)
         struct history_event loss = {.kind = HISTORY_RECORDS_LOST,
                                      .object_type = HISTORY_OBJECT_TOPIC,
                                      .name = log->entry != NULL ? log->entry->topic : NULL,
+                                     .partition =
+                                         log->entry != NULL ? &log->entry->partition : NULL,
                                      .count = range->next_offset - range->first_offset};
         history_record(log->env, &loss,
                        "the damaged offsets %" PRId64 " to %" PRId64
