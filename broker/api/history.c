@@ -44,14 +44,24 @@ static bool may_access(const struct request *request, enum acl_operation operati
 /* These texts can name any object, setting or quota. */
 static bool has_free_text(const struct history_stored_event *event)
 {
-    return history_kind_info(event->kind)->event_class == HISTORY_CLASS_LOG ||
-           (event->names.count == 0 &&
-            (event->kind == HISTORY_CHANGE || event->kind == HISTORY_CONFIG_CHANGE));
+    enum history_class event_class = history_kind_info(event->kind)->event_class;
+    return event_class == HISTORY_CLASS_LOG ||
+           (event_class == HISTORY_CLASS_CHANGES && event->names.count == 0);
+}
+
+static bool may_read_free_text(const struct request *request)
+{
+    return api_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
 /* A text is about the first object. Those from the metadata log, which have a key, name none. */
 static bool may_read_text(const struct request *request, const struct history_stored_event *event)
 {
+    /* The change of a group's offsets also names their topics. */
+    if (event->kind == HISTORY_CHANGE && event->object_type == HISTORY_OBJECT_GROUP &&
+        !may_read_free_text(request)) {
+        return false;
+    }
     return event->names.count == 0 || event->key >= 0 ||
            may_access(request,
                       event->kind == HISTORY_CONFIG_CHANGE ? ACL_DESCRIBE_CONFIGS : ACL_DESCRIBE,
@@ -69,8 +79,7 @@ static bool describe_event(struct request *request, const struct history_stored_
                            const struct wire_str *only_name,
                            struct describe_history_response_event *out)
 {
-    if (has_free_text(event) &&
-        !api_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+    if (has_free_text(event) && !may_read_free_text(request)) {
         return false;
     }
     const struct history_kind_info *kind = history_kind_info(event->kind);
@@ -186,6 +195,9 @@ void api_history_fill_statistics(struct request *request,
     }
     const struct history_stored_event *newest =
         event_store_find(history->store, HISTORY_CLASS_LOSSES, is_unacknowledged, history);
+    if (newest == NULL) {
+        newest = event_store_find(history->store, HISTORY_CLASS_NODES, is_unacknowledged, history);
+    }
     struct describe_history_response_event event = {.text = wire_str("records were lost")};
     if (newest != NULL && describe_event(request, newest, NULL, &event) && event.key >= 0 &&
         event.names.count > 0) {

@@ -228,7 +228,6 @@ static enum kafka_error check_entry(struct change *change, struct wire_str key,
     return 0;
 }
 
-/* `value` is NULL for a deletion. The audit log omits it, because it may be a password. */
 /* An unknown config may be a secret too. */
 static bool may_log_value(const struct change *change, const char *key)
 {
@@ -250,6 +249,7 @@ static void summarize_value(struct change *change, const char *prefix, const cha
                  strlen(value) > SHOWN_BYTES_MAX ? "..." : "", suffix);
 }
 
+/* `value` is NULL for a deletion. */
 static void add_change(struct change *change, const char *key, const char *value)
 {
     const char *old =
@@ -397,9 +397,12 @@ static void log_result(const struct change *change, enum kafka_error error, bool
         env_info(change->controller->env, "controller: rejected a config change for %s \"%s\": %s",
                  kind, change->name, change->text.text);
     } else if (!validate_only && change->summary.size > 0) {
-        enum history_object type = change->type == IMAGE_RESOURCE_TOPIC   ? HISTORY_OBJECT_TOPIC
-                                   : change->type == IMAGE_RESOURCE_GROUP ? HISTORY_OBJECT_GROUP
-                                                                          : HISTORY_OBJECT_NONE;
+        enum history_object type =
+            change->type == IMAGE_RESOURCE_TOPIC   ? HISTORY_OBJECT_TOPIC
+            : change->type == IMAGE_RESOURCE_GROUP ? HISTORY_OBJECT_GROUP
+            : change->type == IMAGE_RESOURCE_BROKER && change->name[0] != '\0'
+                ? HISTORY_OBJECT_NODE
+                : HISTORY_OBJECT_NONE;
         audit_about(&change->controller->audit, HISTORY_CONFIG_CHANGE, type, change->name,
                     strlen(change->name));
         controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s",

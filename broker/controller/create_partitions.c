@@ -275,8 +275,9 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
         audit_about(&growth->controller->audit, HISTORY_CHANGE, HISTORY_OBJECT_TOPIC,
                     requested->name.data, (size_t)requested->name.size);
         controller_audit(growth->controller, call,
-                         "increased the partitions of topic %.*s to %" PRId32,
-                         (int)requested->name.size, requested->name.data, requested->count);
+                         "increased the partitions of topic %.*s to %" PRId32 " (was %" PRId32 ")",
+                         (int)requested->name.size, requested->name.data, requested->count,
+                         requested->count - (int32_t)(growth->records->count - before));
     }
     add_result(call->response, requested->name, error,
                arena_strdup(call->arena, growth->text.text));

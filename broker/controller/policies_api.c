@@ -142,10 +142,15 @@ static void write_rules(const struct policy_alteration *self, struct controller 
             } else {
                 stored_table_delete(records, STORED_POLICIES, self->keys[i]);
             }
-            controller_audit(controller, call, "%s the rule %s%s%s of the policy %s*",
+            struct stored_text old;
+            bool has_old = stored_row_read(
+                stored_table_find(controller->image, STORED_POLICIES, self->keys[i]), call->arena,
+                &old);
+            controller_audit(controller, call, "%s the rule %s%s%s of the policy %s* (was %s)",
                              value != NULL ? "set" : "deleted",
                              wire_str_dup(call->arena, rule->name), value != NULL ? "=" : "",
-                             value != NULL ? value : "", wire_str_dup(call->arena, rule->prefix));
+                             value != NULL ? value : "", wire_str_dup(call->arena, rule->prefix),
+                             has_old ? wire_str_dup(call->arena, old.text) : "not set");
             policies_reset(controller);
         }
     }

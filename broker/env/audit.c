@@ -89,6 +89,9 @@ static void add_to_history(struct env *env, const struct audit_batch *batch)
     for (size_t i = 0, at = 0; i < batch->line_count; i++) {
         line += strlen(line) + 1;
         take_objects(batch, i, &at, &event);
+        int32_t node_id =
+            event.object_type == HISTORY_OBJECT_NODE ? (int32_t)strtol(event.name, NULL, 10) : -1;
+        event.node_id = &node_id;
         history_record(env, &event, "%.400s%s%s%s", words != NULL ? words : "",
                        words != NULL ? " " : "", line,
                        batch->is_unconfirmed ? " (unconfirmed)" : "");

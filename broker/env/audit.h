@@ -38,7 +38,8 @@ void audit_add(struct audit_batch *batch, const char *subject, const char *fmt, 
 void audit_vadd(struct audit_batch *batch, const char *subject, const char *fmt, va_list args)
     __attribute__((format(printf, 3, 0)));
 /* Gives the kind and the object under which the node's history lists the lines that follow. The
- * default is HISTORY_CHANGE without an object. `name` need not be NUL-terminated. */
+ * default is HISTORY_CHANGE without an object. `name` need not be NUL-terminated. The name of a
+ * node is its id. */
 void audit_about(struct audit_batch *batch, enum history_kind kind, enum history_object type,
                  const char *name, size_t name_size);
 void audit_about_topic(struct audit_batch *batch, const char *topic);

@@ -25,17 +25,19 @@ struct metadata_events {
 static const struct {
     const char *verb;
     const char *suffix;
-} texts[HISTORY_KINDS] = {[HISTORY_BROKER_SHUTTING_DOWN] = {"began a controlled shutdown", NULL},
-                          [HISTORY_BROKER_FENCED] = {"was fenced", NULL},
-                          [HISTORY_BROKER_UNFENCED] = {"was unfenced", NULL},
-                          [HISTORY_LEADERS_MOVED] = {"was replaced as the leader of", ""},
-                          [HISTORY_PARTITIONS_OFFLINE] = {"left", " without a leader"},
-                          [HISTORY_PARTITIONS_ONLINE] = {"became the leader of", " that had none"},
-                          [HISTORY_ISR_SHRANK] = {"left the ISR of", ""},
-                          [HISTORY_ISR_EXPANDED] = {"joined the ISR of", ""},
-                          [HISTORY_IN_SYNC] = {"is in sync again", NULL},
-                          [HISTORY_UNCLEAN_ELECTION] = {"won an unclean election of",
-                                                        "; acknowledged records may be lost"}};
+} texts[HISTORY_KINDS] = {
+    [HISTORY_BROKER_SHUTTING_DOWN] = {"began a controlled shutdown", NULL},
+    [HISTORY_BROKER_FENCED] = {"was fenced", NULL},
+    [HISTORY_BROKER_UNFENCED] = {"was unfenced", NULL},
+    [HISTORY_LEADERS_MOVED] = {"was replaced as the leader of", ""},
+    [HISTORY_PARTITIONS_OFFLINE] = {"left", " without a leader"},
+    [HISTORY_PARTITIONS_ONLINE] = {"became the leader of", " that had none"},
+    [HISTORY_ISR_SHRANK] = {"left the ISR of", ""},
+    [HISTORY_ISR_EXPANDED] = {"joined the ISR of", ""},
+    [HISTORY_IN_SYNC] = {"is in sync again", NULL},
+    [HISTORY_REPLICAS_REPLACED] = {"had all its out-of-sync replicas reassigned", NULL},
+    [HISTORY_UNCLEAN_ELECTION] = {"won an unclean election of",
+                                  "; acknowledged records may be lost"}};
 
 static void note(struct image_observer *observer, enum history_kind kind, int32_t node_id,
                  const char *topic, int32_t partition)
@@ -70,6 +72,13 @@ static bool is_unclean_election(const struct image_partition *before,
             !ids_contain(before->isr, after->leader) && !ids_contain(before->elr, after->leader));
 }
 
+static bool is_out_of_sync(const struct image_partition *partition, int32_t id)
+{
+    return partition->isr.count < partition->replicas.count &&
+           ids_contain(partition->replicas, id) && !ids_contain(partition->isr, id) &&
+           !ids_contain(partition->adding, id);
+}
+
 static void on_partition(struct image_observer *observer, const char *topic,
                          const struct image_partition *before, const struct image_partition *after)
 {
@@ -92,6 +101,11 @@ static void on_partition(struct image_observer *observer, const char *topic,
                  index);
         }
     }
+    FOR_EACH(id, before->replicas.ids, before->replicas.count) {
+        if (is_out_of_sync(before, *id) && !ids_contain(after->replicas, *id)) {
+            note(observer, HISTORY_REPLICAS_REPLACED, *id, NULL, -1);
+        }
+    }
 }
 
 static bool lags_from(struct metadata_events *self, const struct image *image, int32_t id,
@@ -99,14 +113,18 @@ static bool lags_from(struct metadata_events *self, const struct image *image, i
 {
     FOR_EACH_TOPIC_FROM(topic, image, first_topic) {
         if (ARRAY_ANY(p, topic->partitions, topic->partition_count,
-                      *p != NULL && (*p)->isr.count < (*p)->replicas.count &&
-                          ids_contain((*p)->replicas, id) && !ids_contain((*p)->isr, id) &&
-                          !ids_contain((*p)->adding, id))) {
+                      *p != NULL && is_out_of_sync(*p, id))) {
             snprintf(self->lagging_topic, sizeof self->lagging_topic, "%s", topic->name);
             return true;
         }
     }
     return false;
+}
+
+/* The search resumes, so that a broker's return does not scan all topics per batch. */
+static bool lags(struct metadata_events *self, const struct image *image, int32_t id)
+{
+    return lags_from(self, image, id, self->lagging_topic) || lags_from(self, image, id, "");
 }
 
 static void record(struct metadata_events *self, struct pending_event *pending,
@@ -162,15 +180,15 @@ static void on_batch_end(struct image_observer *observer, const struct image *im
         self->history->state.metadata_epoch = image_epoch(image);
         HASH_FOREACH(pending, self->pending) {
             int32_t id = pending->key.node_id;
-            /* The search resumes, so that a broker's return does not scan all topics per batch. */
-            if (pending->key.kind == HISTORY_ISR_EXPANDED &&
-                !lags_from(self, image, id, self->lagging_topic) &&
-                !lags_from(self, image, id, "")) {
+            if (pending->key.kind == HISTORY_ISR_EXPANDED && !lags(self, image, id)) {
                 note(observer, HISTORY_IN_SYNC, id, NULL, -1);
             }
         }
         HASH_FOREACH(pending, self->pending) {
-            record(self, pending, image);
+            if (pending->key.kind != HISTORY_REPLICAS_REPLACED ||
+                !lags(self, image, pending->key.node_id)) {
+                record(self, pending, image);
+            }
         }
     }
     discard_pending(self);

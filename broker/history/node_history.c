@@ -30,6 +30,7 @@ struct source_rate {
     UT_hash_handle hh;
     struct rate_key {
         int32_t source;
+        uint32_t verb; /* A hash of a change's first word: a deletion is not like a creation. */
         int16_t kind;
         int16_t object_type;
     } key;
@@ -177,6 +178,7 @@ static struct source_rate *rate_of(struct node_history *self, struct rate_key ke
     struct source_rate *rate = HASH_GET(self->rates, &key, sizeof key);
     if (rate == NULL && HASH_COUNT(self->rates) >= RATED_SOURCES_MAX) {
         key.source = key.kind;
+        key.verb = 0;
         rate = HASH_GET(self->rates, &key, sizeof key);
     }
     if (rate == NULL) {
@@ -190,9 +192,12 @@ static void record_from(struct node_history *self, int32_t source, const struct 
                         const char *text)
 {
     enum history_class event_class = history_kind_info((int)in->kind)->event_class;
-    enum history_object type = in->name != NULL ? in->object_type : HISTORY_OBJECT_NONE;
+    enum history_object type = in->name != NULL && in->object_type != HISTORY_OBJECT_NODE
+                                   ? in->object_type
+                                   : HISTORY_OBJECT_NONE;
+    uint32_t verb = event_class == HISTORY_CLASS_CHANGES ? crc32c(text, strcspn(text, " ")) : 0;
     struct source_rate *rate =
-        rate_of(self, (struct rate_key){source, (int16_t)in->kind, (int16_t)type});
+        rate_of(self, (struct rate_key){source, verb, (int16_t)in->kind, (int16_t)type});
     struct event_summary *summary = &rate->summary;
     if (summary->occurrences == 0) {
         int32_t default_node_id = event_class == HISTORY_CLASS_CHANGES ? -1 : self->node_id;
@@ -206,6 +211,9 @@ static void record_from(struct node_history *self, int32_t source, const struct 
                                                in->principal != NULL ? in->principal : "")),
             .text = wire_str(arena_strdup(&summary->arena, text)),
             .source = rate->key.source};
+    } else if (rate->key.source != source && in->principal != NULL &&
+               !wire_str_is(summary->event.principal, in->principal)) {
+        summary->event.principal = wire_str("several clients");
     }
     event_summary_add(summary, type != HISTORY_OBJECT_NONE ? in->name : NULL,
                       in->partition != NULL ? *in->partition : -1, MAX(in->count, 1));
@@ -299,20 +307,18 @@ void node_history_free(struct node_history *self)
     mem_free(self);
 }
 
-static void record_crash(struct node_history *self, const char *summary)
+static void record_at(struct node_history *self, int64_t time_ms, enum history_kind kind,
+                      const char *text, bool needs_acknowledgement)
 {
-    struct err_text text;
-    err_set(&text, "node %d crashed%s%s", self->node_id,
-            summary[0] != '\0' ? " with " : ", was killed or lost power", summary);
-    struct history_stored_event event = {.time_ms = self->state.alive_ms,
-                                         .kind = HISTORY_NODE_CRASHED,
+    struct history_stored_event event = {.time_ms = time_ms,
+                                         .kind = (int16_t)kind,
                                          .key = -1,
                                          .node_id = self->node_id,
                                          .partition = -1,
                                          .count = 1,
-                                         .text = wire_str(text.text),
-                                         .source = HISTORY_NODE_CRASHED};
-    node_history_add(self, &event, false);
+                                         .text = wire_str(text),
+                                         .source = (int32_t)kind};
+    node_history_add(self, &event, needs_acknowledgement);
 }
 
 static void run_read(struct env_job *job, struct env_fs *fs)
@@ -336,9 +342,12 @@ static void on_read(struct env_job *job)
     size_t damaged_bytes = history_file_decode(&file->content, self->store, &self->state);
     finish_job(self);
     self->is_continued = self->state.alive_ms != -1;
+    struct err_text text;
     /* A full disk can keep a clean stop out of the file. */
     if (self->is_continued && !self->state.is_stopped && !self->has_shutdown_marker) {
-        record_crash(self, crash_summary);
+        err_set(&text, "node %d crashed%s%s", self->node_id,
+                crash_summary[0] != '\0' ? " with " : ", was killed or lost power", crash_summary);
+        record_at(self, self->state.alive_ms, HISTORY_NODE_CRASHED, text.text, false);
     }
     LIST_FOREACH_ENTRY(entry, &early->entries, struct event_entry, in_store) {
         node_history_add(self, &entry->event, entry->event.loss > 0);
@@ -347,6 +356,11 @@ static void on_read(struct env_job *job)
     if (file->error != ERR_NONE && file->error != ERR_NOT_FOUND) {
         env_warn(self->env, "history: earlier events are missing; check the disk: %s",
                  file->text.text);
+        /* The next write replaces the file, which must not end a report unnoticed. */
+        err_set(&text,
+                "node %d could not read its history, so it is unknown whether records were lost",
+                self->node_id);
+        record_at(self, self->started_ms, HISTORY_UNREADABLE, text.text, true);
     } else if (damaged_bytes > 0) {
         env_warn(self->env,
                  "history: %zu bytes of %s/" HISTORY_FILE " are damaged, so events may be missing",

@@ -27,6 +27,8 @@ static const struct history_kind_info kinds[HISTORY_KINDS] = {
     [HISTORY_LINK_FAILED] = {"link_failed", HISTORY_CLASS_NODES, HISTORY_WARNING},
     [HISTORY_LINK_RESTORED] = {"link_restored", HISTORY_CLASS_NODES, HISTORY_INFO},
     [HISTORY_CLIENT_PROBLEM] = {"client_problem", HISTORY_CLASS_CLIENTS, HISTORY_INFO},
+    [HISTORY_REPLICAS_REPLACED] = {"replicas_replaced", HISTORY_CLASS_PARTITIONS, HISTORY_INFO},
+    [HISTORY_UNREADABLE] = {"history_unreadable", HISTORY_CLASS_NODES, HISTORY_WARNING},
 };
 
 const struct history_kind_info *history_kind_info(int kind)

@@ -8,7 +8,7 @@ enum history_object {
     HISTORY_OBJECT_NONE,
     HISTORY_OBJECT_TOPIC,
     HISTORY_OBJECT_GROUP,
-    HISTORY_OBJECT_NODE /* Only in requests. */
+    HISTORY_OBJECT_NODE /* Never in a stored event, which has a node id instead. */
 };
 
 /* Each class has its own budget. */
@@ -48,12 +48,14 @@ enum history_kind {
 
     HISTORY_CHANGE,        /* A line of the audit log. */
     HISTORY_CONFIG_CHANGE, /* Likewise, with the old and the new values. */
-    HISTORY_HEALING,       /* A decision of self-healing. These three have no node. */
+    HISTORY_HEALING,       /* A decision of self-healing. These three have no default node. */
     HISTORY_LOG_WARNING,
     HISTORY_LOG_ERROR,
     HISTORY_LINK_FAILED, /* For these two, the node is the peer. */
     HISTORY_LINK_RESTORED,
     HISTORY_CLIENT_PROBLEM,
+    HISTORY_REPLICAS_REPLACED, /* The node's last replica outside an ISR was reassigned. */
+    HISTORY_UNREADABLE,        /* The history's file, and any reports of losses in it. */
     HISTORY_KINDS
 };
 

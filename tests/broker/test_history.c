@@ -197,7 +197,7 @@ static void test_noise_displaces_only_itself(UNUSED void **state)
                                           .name = arena_printf(&arena, "n%d-%d", minute, i),
                                           .principal =
                                               arena_printf(&arena, "User:noisy at 10.0.0.%d", i)};
-            history_record(b->broker->env, &event, "%4000d", i);
+            history_record(b->broker->env, &event, "created %4000d", i);
             env_warn(b->broker->env, "%1000d", i);
             if (i < 100) {
                 add_loss(b);
@@ -214,6 +214,46 @@ static void test_noise_displaces_only_itself(UNUSED void **state)
     expect(list_as(b, NULL, ABOUT(TOPIC, "n5-999")), "(and 799 similar events) [n5-999]", 1);
     expect(list_as(b, NULL, ABOUT(TOPIC, "n0-0")), "\n", 0);
     assert_int_equal(polled_losses(b), 600);
+    three_brokers_free(t);
+}
+
+static void add_change(struct one_broker *b, enum history_kind kind, const char *principal,
+                       const char *group, const char *text)
+{
+    struct history_event event = {
+        .kind = kind, .object_type = HISTORY_OBJECT_GROUP, .name = group, .principal = principal};
+    history_record(b->broker->env, &event, "%s", text);
+}
+
+static void test_summaries_do_not_misstate_a_change(UNUSED void **state)
+{
+    struct one_broker *b = one_broker_new(8, NULL);
+    for (int i = 0; i < 300; i++) {
+        add_change(b, HISTORY_CHANGE, "User:ann", "a", "requested a reset");
+    }
+    add_change(b, HISTORY_CHANGE, "User:ann", "b", "deleted group b");
+    for (int i = 0; i < 600; i++) {
+        add_change(b, HISTORY_CHANGE, arena_printf(&arena, "User:%d", i), i < 599 ? "a" : "c",
+                   "requested a reset");
+    }
+    one_broker_run(b, 6000);
+    expect(list_as(b, NULL, ABOUT(GROUP, "b")), "User:ann deleted group b", 1);
+    expect(list_as(b, NULL, ABOUT(GROUP, "c")), "several clients requested", 1);
+    one_broker_free(b);
+}
+
+static void test_read_error_does_not_end_a_report(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(9, ONE_BROKER);
+    struct one_broker *b = brokers_get(t, 1);
+    add_loss(b);
+    brokers_stop(t, 1);
+    sim_disk_fail(b->node, 1U << SIM_READ, HISTORY_FILE, 1, ERR_IO, false);
+    brokers_start(t, 1);
+    expect(list(b), "could not read its history", 1);
+    assert_int_equal(polled_losses(b), 1);
+    assert_int_equal(acknowledge(b, NULL, see_losses(b)), KAFKA_NONE);
+    assert_int_equal(polled_losses(b), 0);
     three_brokers_free(t);
 }
 
@@ -288,7 +328,11 @@ static void test_values_obey_acls(UNUSED void **state)
     brokers_set_config(t, IMAGE_RESOURCE_BROKER, "1", "listener.name.plaintext.ssl.key.password",
                        "hunter2");
     env_warn(b->broker->env, "free text");
-    expect(list(b), "ssl.key.password", 1);
+    add_change(b, HISTORY_HEALING, "self-healing", NULL, "free text");
+    add_change(b, HISTORY_CHANGE, "User:ann", "g", "free text");
+    struct describe_history_request of_broker = {.object_type = HISTORY_OBJECT_NODE,
+                                                 .object_node_id = 1};
+    expect(list_as(b, NULL, of_broker), "ssl.key.password", 1);
     expect(list(b), "hunter2", 0);
     struct describe_history_response *page = call_as(b, "bob", WIRE_DESCRIBE_HISTORY, 0, &ALL);
     assert_int_equal(page->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
@@ -302,9 +346,11 @@ static void test_values_obey_acls(UNUSED void **state)
     expect(list_as(b, "bob", ALL), "=8888", 0);
     allow(b, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, "pay");
     expect(list_as(b, "bob", ALL), "set retention.ms=8888 (was 7777)", 1);
+    allow(b, ACL_DESCRIBE, ACL_GROUP, "g");
+    expect(list_as(b, "bob", ALL), "[g]", 1);
     expect(list_as(b, "bob", ALL), "free text", 0);
     allow(b, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME.data);
-    expect(list_as(b, "bob", ALL), "free text", 1);
+    expect(list_as(b, "bob", ALL), "free text", 3);
     three_brokers_free(t);
 }
 
@@ -345,6 +391,8 @@ int main(void)
         cmocka_unit_test(test_failover_is_recorded_once_and_is_no_loss),
         cmocka_unit_test(test_unclean_election_stays_until_acknowledged),
         cmocka_unit_test(test_noise_displaces_only_itself),
+        cmocka_unit_test(test_summaries_do_not_misstate_a_change),
+        cmocka_unit_test(test_read_error_does_not_end_a_report),
         cmocka_unit_test(test_mass_event_is_found_by_topic),
         cmocka_unit_test(test_disk_faults_do_not_stop_the_node),
         cmocka_unit_test(test_values_obey_acls),

@@ -577,9 +577,13 @@ static void test_authorization_and_audit(void **state)
                           &(struct alter_policies_request){.rules = {&one, 1}}, &arena);
         assert_int_equal(altered->error_code, i < 2 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
     }
+    struct alter_policies_request_rule two = {wire_str("a"), wire_str("partitions"), wire_str("2")};
+    raw_conn_call(alice, WIRE_ALTER_POLICIES, 0,
+                  &(struct alter_policies_request){.rules = {&two, 1}}, &arena);
     raw_conn_free(alice);
     *logger = original;
-    assert_non_null(strstr((const char *)lines.data, "set the rule partitions=1 of the policy a*"));
+    assert_non_null(
+        strstr((const char *)lines.data, "set the rule partitions=2 of the policy a* (was 1)"));
     bytes_free(&lines);
 }
 

@@ -2,6 +2,8 @@
  * partition has 50 kB, which take five seconds to move. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/healing/healing.h"
+#include "broker/history/node_history.h"
+#include "broker/history/summary.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
@@ -308,6 +310,18 @@ static void await_empty(int32_t id)
     AWAIT(replicas_on(id) == 0 && stored_table_count(image(), STORED_MOVES) == 0);
 }
 
+/* Counts events in the controller's history. `topic` may be NULL. */
+static int count_events(enum history_kind kind, const char *topic)
+{
+    int count = 0;
+    LIST_FOREACH_ENTRY(entry, &node(0)->broker->history->store->entries, struct event_entry,
+                       in_store) {
+        count += entry->event.kind == (int16_t)kind &&
+                 (topic == NULL || event_summary_covers(&entry->event, wire_str(topic)));
+    }
+    return count;
+}
+
 static void test_rebuilds_in_the_same_rack_after_the_delay(void **state)
 {
     (void)state;
@@ -326,6 +340,8 @@ static void test_rebuilds_in_the_same_rack_after_the_delay(void **state)
     assert_int_equal(replicas_on(6), 7);
     assert_int_equal(started_count, 6);
     assert_int_equal(decisions("finished the rebuild of broker 3 after 6 move(s)"), 1);
+    assert_int_equal(count_events(HISTORY_HEALING, "t"), 6);
+    assert_int_equal(count_events(HISTORY_REPLICAS_REPLACED, NULL), 1);
     struct healing_metrics metrics;
     assert_true(healing_read_metrics(node(0)->broker->controller, &metrics));
     assert_in_range(metrics.triggers[HEALING_REBUILD].bytes_moved_total, 300000, 310000);

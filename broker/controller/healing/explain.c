@@ -84,11 +84,13 @@ struct err_text explain_reason(const struct goal *goal)
     return text;
 }
 
-void explain_audit(struct healing *healing, const char *fmt, ...)
+void explain_audit(struct healing *healing, const char *topic, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    audit_about(&healing->audit, HISTORY_HEALING, HISTORY_OBJECT_NONE, "", 0);
+    const char *name = topic != NULL ? topic : "";
+    audit_about(&healing->audit, HISTORY_HEALING,
+                topic != NULL ? HISTORY_OBJECT_TOPIC : HISTORY_OBJECT_NONE, name, strlen(name));
     audit_vadd(&healing->audit, "self-healing", fmt, args);
     va_end(args);
 }
@@ -102,5 +104,5 @@ void explain_decision(struct healing *healing, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(decision->text.text, sizeof decision->text.text, fmt, args);
     va_end(args);
-    explain_audit(healing, "%s", decision->text.text);
+    explain_audit(healing, NULL, "%s", decision->text.text);
 }

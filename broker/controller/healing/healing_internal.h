@@ -259,9 +259,9 @@ struct err_text explain_goal(struct goal_id id); /* such as "the drain of broker
 struct err_text explain_reason(const struct goal *goal);
 const char *explain_obstacle(const struct healing *healing, enum obstacle obstacle);
 const char *explain_remedy(const struct healing *healing, enum obstacle obstacle);
-/* Adds an audit line to the current step. `fmt` begins with a verb. */
-void explain_audit(struct healing *healing, const char *fmt, ...)
-    __attribute__((format(printf, 2, 3)));
+/* Adds an audit line to the current step. `fmt` begins with a verb. `topic` may be NULL. */
+void explain_audit(struct healing *healing, const char *topic, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Does the same, and keeps the line for DescribeSelfHealing. */
 void explain_decision(struct healing *healing, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

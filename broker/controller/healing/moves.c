@@ -460,11 +460,12 @@ static bool start_move(struct healing *healing, struct goal *goal,
     occupy_brokers(healing, move, partition->leader, planned->destination);
     goal->is_stored = true;
     goal->progress.running_count++;
-    explain_audit(
-        healing, "reassigned %s-%" PRId32 " from brokers %s to %s for %s, %s (%" PRId32 " in sync)",
-        topic->name, partition->partition, ids_text(planned->original).text,
-        ids_text(planned->target).text, explain_goal(goal->id).text,
-        trigger_of(goal->id.trigger)->rule, partition->isr.count);
+    explain_audit(healing, topic->name,
+                  "reassigned %s-%" PRId32 " from brokers %s to %s for %s, %s (%" PRId32
+                  " in sync)",
+                  topic->name, partition->partition, ids_text(planned->original).text,
+                  ids_text(planned->target).text, explain_goal(goal->id).text,
+                  trigger_of(goal->id.trigger)->rule, partition->isr.count);
     return true;
 }
 
