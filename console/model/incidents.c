@@ -1,6 +1,7 @@
 /* Some events begin a fault, such as a fenced broker, and others end it. The end of a fault joins
  * the incident of its beginning, however late it comes. Any other event joins the latest incident
  * if it follows soon enough, except that a new problem after a full recovery begins a new incident.
+ * A change or a client's problem joins only its own repetitions.
  */
 #include "console/model/incidents.h"
 
@@ -11,6 +12,7 @@ enum {
     OPEN_GAP_MS = 90000, /* The longest pause within an incident while one of its faults lasts. */
     GAP_MS = 15000,      /* The same at other times. */
     MAX_FAULTS = 1024,   /* Beyond this, the oldest fault never ends. */
+    REPEAT_WINDOW = 64,  /* The number of recent incidents that a repetition can join. */
     MAX_NAMED = 3
 };
 
@@ -53,6 +55,7 @@ static const struct rule {
     {HISTORY_LINK_RESTORED, ROLE_ENDS, .fault = FAULT_LINK},
     {HISTORY_ISR_EXPANDED, ROLE_CONTINUES, .fault = FAULT_ISR},
     {HISTORY_IN_SYNC, ROLE_ENDS, .fault = FAULT_ISR},
+    {HISTORY_REPLICAS_REPLACED, ROLE_ENDS, .fault = FAULT_ISR},
     {HISTORY_CHANGE, .role = ROLE_ALONE},
     {HISTORY_CONFIG_CHANGE, .role = ROLE_ALONE},
     {HISTORY_CLIENT_PROBLEM, .role = ROLE_ALONE},
@@ -96,7 +99,7 @@ static bool is_log_line(const struct model_event *e)
 static bool can_join(const struct incident *to, const struct model_event *e)
 {
     enum role role = rule_of(e)->role;
-    if (to == NULL || role == ROLE_ALONE) {
+    if (to == NULL) {
         return false;
     }
     bool has_recovered = to->open_faults == 0 && to->recovery != NULL;
@@ -113,6 +116,23 @@ static struct incident *begin_incident(struct grouping *g, const struct model_ev
     g->incidents[index] =
         (struct incident){.summary = summary, .last = summary, .active_ms = first->at_ms};
     return &g->incidents[index];
+}
+
+static struct incident *join_or_begin(struct grouping *g, const struct model_event *e)
+{
+    if (rule_of(e)->role != ROLE_ALONE) {
+        return can_join(g->latest, e) ? g->latest : begin_incident(g, e);
+    }
+    int count = e->activity == 0 ? 0 : MIN(g->timeline->incident_count, REPEAT_WINDOW);
+    struct incident *recent = g->incidents + g->timeline->incident_count - count;
+    FOR_EACH_MUTABLE(incident, recent, count) {
+        if (incident->summary->activity == e->activity &&
+            e->at_ms - incident->active_ms <= OPEN_GAP_MS &&
+            str_equal(incident->summary->object, e->object)) {
+            return incident;
+        }
+    }
+    return begin_incident(g, e);
 }
 
 /* `e` ends the fault, or begins it again and so takes it over. */
@@ -133,9 +153,8 @@ static void place_event(struct grouping *g, struct model_event *e)
     int32_t node = rule->fault == FAULT_QUORUM ? MODEL_NO_BROKER : e->node;
     int open = FIND_INDEX(i, g->fault_count,
                           g->faults[i].type == rule->fault && g->faults[i].node == node);
-    struct incident *to = open >= 0 && rule->role != ROLE_BEGINS ? g->faults[open].incident
-                          : can_join(g->latest, e)               ? g->latest
-                                                                 : begin_incident(g, e);
+    struct incident *to =
+        open >= 0 && rule->role != ROLE_BEGINS ? g->faults[open].incident : join_or_begin(g, e);
     if (open >= 0 && rule->role != ROLE_CONTINUES) {
         end_fault(g->faults[open].incident, e);
         ARRAY_REMOVE(g->faults, g->fault_count, open, 1);
@@ -248,11 +267,16 @@ static void add_clause(struct summary *s, const struct model_event *events, int 
 static void add_ending(char text[TEXT_MAX], const struct incident *incident)
 {
     const struct model_event *end = incident->recovery;
-    if (incident->open_faults > 0) {
+    /* A broker whose replicas were rebuilt elsewhere need not return. */
+    bool is_replaced = end != NULL && end->kind == HISTORY_REPLICAS_REPLACED;
+    if (incident->open_faults > 0 && !is_replaced) {
         text_add(text, "; no recovery recorded");
     } else if (end != NULL) {
         const char *when = time_format_near(end->at_ms, incident->summary->at_ms, TEXT_BUFFER);
-        text_add(text, "; %s at %.*s", end->kind == HISTORY_IN_SYNC ? "in sync again" : "recovered",
+        text_add(text, "; %s at %.*s",
+                 is_replaced                    ? "replicas reassigned"
+                 : end->kind == HISTORY_IN_SYNC ? "in sync again"
+                                                : "recovered",
                  (int)(strlen(when) - strlen(":00")), when);
     }
 }

@@ -5,7 +5,9 @@
 
 enum {
     MAX_NAMED_NODES = 5,
-    MAX_POLL_MS = 30000 /* A corrected time that is further in the future is wrong. */
+    ACTIVITY_BUCKETS = 1021,
+    ACTIVITY_SHARES = 10, /* An activity is frequent if it has more than one of these in a class. */
+    MAX_POLL_MS = 30000   /* A corrected time that is further in the future is wrong. */
 };
 
 /* A node uses a sequence number again after a crash, so the time is part of the identity. */
@@ -51,6 +53,31 @@ static int remove_copies(struct model_event *events, int count, const struct mod
     return kept;
 }
 
+/* Drops the oldest events of each class above `class_limit`, but none of the newest `spared` of an
+ * activity. Returns the number that remain. */
+static int drop_excess(struct model_event *events, int count, int class_limit, int spared,
+                       int64_t *dropped_until_ms)
+{
+    int in_class[HISTORY_CLASSES] = {0};
+    int in_activity[ACTIVITY_BUCKETS] = {0};
+    int kept = 0;
+    FOR_EACH(e, events, count) {
+        in_class[history_kind_info(e->kind)->event_class]++;
+        in_activity[(uint32_t)e->activity % ACTIVITY_BUCKETS]++;
+    }
+    FOR_EACH(e, events, count) {
+        int *class_count = &in_class[history_kind_info(e->kind)->event_class];
+        if (in_activity[(uint32_t)e->activity % ACTIVITY_BUCKETS]-- > spared &&
+            *class_count > class_limit) {
+            --*class_count;
+            *dropped_until_ms = MAX(*dropped_until_ms, e->at_ms);
+        } else {
+            events[kept++] = *e;
+        }
+    }
+    return kept;
+}
+
 struct timeline *timeline_merge(const struct timeline *old, const struct model_event *added,
                                 int added_count, const struct model *m, int class_limit)
 {
@@ -64,18 +91,13 @@ struct timeline *timeline_merge(const struct timeline *old, const struct model_e
     count = remove_copies(all, count, m);
     ARRAY_SORT(all, count, by_time);
 
-    int remaining[HISTORY_CLASSES] = {0};
-    FOR_EACH(e, all, count) {
-        remaining[history_kind_info(e->kind)->event_class]++;
-    }
     struct timeline *t = MEM_NEW(struct timeline, .refs = 1,
                                  .dropped_until_ms = old == NULL ? 0 : old->dropped_until_ms);
+    count =
+        drop_excess(all, count, class_limit, class_limit / ACTIVITY_SHARES, &t->dropped_until_ms);
+    count = drop_excess(all, count, class_limit, 0, &t->dropped_until_ms);
     t->events = arena_array(&t->arena, (size_t)count, sizeof *t->events);
     FOR_EACH(e, all, count) {
-        if (remaining[history_kind_info(e->kind)->event_class]-- > class_limit) {
-            t->dropped_until_ms = MAX(t->dropped_until_ms, e->at_ms);
-            continue;
-        }
         struct model_event *copy = &t->events[t->event_count++];
         *copy = *e;
         copy->object = arena_strdup(&t->arena, e->object);

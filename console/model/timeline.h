@@ -22,6 +22,8 @@ struct model_event {
     int32_t reporter;  /* The node whose history has the event, or MODEL_NO_BROKER if many have. */
     int32_t partition; /* Or -1. */
     int32_t object_type; /* HISTORY_OBJECT_NONE unless `object` has a topic's or a group's name. */
+    /* A hash of the principal and the first word of the text, or 0 without a principal. */
+    int32_t activity;
     int64_t count;
     int64_t key;     /* With `kind`, `node` and `reporter`, it is the same in all copies. */
     int64_t node_ms; /* The time as it was recorded. */
@@ -70,8 +72,8 @@ struct timeline {
 enum { TIMELINE_RECORDED_EVENTS = 128 };
 
 /* Returns a new timeline with copies of the events of `old`, which may be NULL, and of `added`. It
- * has no duplicates, and the newest `class_limit` events of each enum history_class. The history
- * sources of `m` give the clock offsets. */
+ * has no duplicates, and `class_limit` events of each enum history_class. A frequent `activity`
+ * loses its oldest events first. The history sources of `m` give the clock offsets. */
 struct timeline *timeline_merge(const struct timeline *old, const struct model_event *added,
                                 int added_count, const struct model *m, int class_limit);
 /* These accept NULL. */

@@ -1,5 +1,7 @@
 #include "console/cluster/responses/history.h"
 
+#include "common/base/crc32c.h"
+
 enum { MAX_NAMES = 8, MAX_NAME_BYTES = 255, MAX_TEXT_BYTES = 1024 };
 
 #define BOUNDED(text, max_bytes) (int)MIN((text).size, max_bytes), text_or((text).data, "")
@@ -36,7 +38,8 @@ static const char *format_text(const struct describe_history_response_event *e, 
 {
     char suffix[TEXT_MAX] = "";
     int listed = has_one_name(e) ? 0 : MIN(e->names.count, MAX_NAMES);
-    if (e->principal.size > 0) {
+    bool is_healing = e->kind == HISTORY_HEALING;
+    if (e->principal.size > 0 && !is_healing) {
         text_add(suffix, ", by %.*s", BOUNDED(e->principal, MAX_NAME_BYTES));
     }
     bool is_log_line = history_kind_info(e->kind)->event_class == HISTORY_CLASS_LOG;
@@ -52,7 +55,18 @@ static const char *format_text(const struct describe_history_response_event *e, 
         text_add(suffix, "%s)",
                  e->name_count > listed ? TEXT_FORMAT(" and %d more", e->name_count - listed) : "");
     }
-    return arena_printf(arena, "%.*s%s", BOUNDED(e->text, MAX_TEXT_BYTES), suffix);
+    return arena_printf(arena, "%s%.*s%s", is_healing ? "self-healing " : "",
+                        BOUNDED(e->text, MAX_TEXT_BYTES), suffix);
+}
+
+static int32_t activity_of(const struct describe_history_response_event *e)
+{
+    if (e->principal.size <= 0 || e->text.size <= 0) {
+        return 0;
+    }
+    const char *space = memchr(e->text.data, ' ', (size_t)e->text.size);
+    uint32_t verb = crc32c(e->text.data, space != NULL ? (size_t)(space - e->text.data) : 0);
+    return (int32_t)((crc32c(e->principal.data, (size_t)e->principal.size) ^ verb) >> 1);
 }
 
 struct model_event history_event_of(const struct describe_history_response_event *e,
@@ -70,6 +84,7 @@ struct model_event history_event_of(const struct describe_history_response_event
                                 .partition = MAX(e->partition, -1),
                                 .object_type =
                                     has_one_name(e) ? e->object_type : HISTORY_OBJECT_NONE,
+                                .activity = activity_of(e),
                                 .count = e->count < 0 ? 0 : MIN(e->count, INT64_C(1) << 44),
                                 .key = e->key < 0 ? e->sequence : e->key,
                                 .node_ms = history_clamp_time(e->time_ms),

@@ -185,6 +185,7 @@ struct field_table event_fields = TABLE(
     {13, AT(node_ms), FIELD_NUMBER},
     {0, AT(clock_node), FIELD_NUMBER},
     {0, AT(clock_epoch), FIELD_NUMBER},
+    {0, AT(activity), FIELD_NUMBER},
     {0, AT(selected_by), FIELD_TEXT},
     {0, AT(incident), FIELD_BYTES},
     {0, AT(next), FIELD_BYTES},

@@ -138,10 +138,9 @@ static void add_head(const struct view *v, struct view_head *h)
 /* The texts of these kinds say more than a summary does. */
 static int significance_of(const struct model_event *e)
 {
-    static const int32_t rising[] = {HISTORY_LOG_WARNING,      HISTORY_BROKER_FENCED,
-                                     HISTORY_LINK_FAILED,      HISTORY_LOG_ERROR,
-                                     HISTORY_NODE_CRASHED,     HISTORY_NODE_FAILED,
-                                     HISTORY_UNCLEAN_ELECTION, HISTORY_RECORDS_LOST};
+    static const int32_t rising[] = {
+        HISTORY_BROKER_FENCED, HISTORY_LOG_WARNING, HISTORY_LINK_FAILED,      HISTORY_LOG_ERROR,
+        HISTORY_NODE_CRASHED,  HISTORY_NODE_FAILED, HISTORY_UNCLEAN_ELECTION, HISTORY_RECORDS_LOST};
     return FIND_INDEX(i, (int)ARRAY_LENGTH(rising), rising[i] == e->kind);
 }
 

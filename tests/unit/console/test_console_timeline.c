@@ -106,6 +106,27 @@ static void test_a_noisy_class_displaces_only_itself(UNUSED void **state)
     timeline_unref(m.timeline);
 }
 
+static void test_a_noisy_client_has_one_row_and_displaces_only_itself(UNUSED void **state)
+{
+    struct model_event events[50];
+    for (int i = 0; i < 50; i++) {
+        events[i] = event(i, HISTORY_CHANGE, 0, 1);
+        events[i].activity = i == 0 ? 1 : 2;
+    }
+    struct timeline *t = timeline_merge(NULL, events, 50, &no_nodes, 10);
+    assert_int_equal(t->incident_count, 2);
+    assert_int_equal(t->incidents[0].at_ms, AT(0));
+    assert_string_equal(t->incidents[1].what, "text; 8 more events");
+    timeline_unref(t);
+}
+
+static void test_a_rebuild_ends_an_incident(UNUSED void **state)
+{
+    CHECK("[broker 2 fenced; replicas reassigned at 03:32][cluster text]",
+          event(0, HISTORY_BROKER_FENCED, 2, 1), event(0, HISTORY_ISR_SHRANK, 2, 90),
+          event(900, HISTORY_HEALING, 0, 1), event(1200, HISTORY_REPLICAS_REPLACED, 2, 1));
+}
+
 int main(void)
 {
     setenv("TZ", "UTC", 1);
@@ -116,6 +137,8 @@ int main(void)
         cmocka_unit_test(test_the_losses_of_replicas_are_not_added),
         cmocka_unit_test(test_a_time_is_corrected_once),
         cmocka_unit_test(test_a_noisy_class_displaces_only_itself),
+        cmocka_unit_test(test_a_noisy_client_has_one_row_and_displaces_only_itself),
+        cmocka_unit_test(test_a_rebuild_ends_an_incident),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
