@@ -87,8 +87,10 @@ struct grouping {
 
 static const struct rule *rule_of(const struct model_event *e)
 {
-    return ARRAY_FIND(r, rules, ARRAY_LENGTH(rules),
+    const struct rule *rule = ARRAY_FIND(r, rules, ARRAY_LENGTH(rules),
                       (int32_t)r->kind == e->kind || r->kind == HISTORY_KINDS);
+    ASSERT(rule != NULL);
+    return rule;
 }
 
 static bool is_log_line(const struct model_event *e)
