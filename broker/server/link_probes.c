@@ -94,7 +94,8 @@ static void log_change(struct node_link *link)
     struct env *env = link->broker->env;
     struct history_event event = {.node_id = &link->key.peer_id};
     struct err_text text;
-    if (is_broken(link) && !link->is_failure_logged) {
+    /* Until the node has joined, the quorum reports its failures, with more exact remedies. */
+    if (is_broken(link) && !link->is_failure_logged && link->broker->phase > BROKER_STARTING) {
         event.kind = HISTORY_LINK_FAILED;
         err_set(&text, "the link to %s %d at %s is down (%s): %s", role_of(link), link->key.peer_id,
                 link->address, link_state_name(link->state), link->message.text);
