@@ -13,6 +13,9 @@ enum { POOL_COUNT = LIMIT_STATE + 1 };
 enum { AUDIT_OVERHEAD_BYTES = 512 };
 /* With these parts added, a default share still ends below the reserve of a follower's pool. */
 enum { EVICTION_BURST_DIVISOR = 16, EVICTION_RATE_DIVISOR = 10 };
+/* A leak goes on while this many ever higher producer ids are refused in each such period. A
+ * corrected application retries with the ids that it has. */
+enum { LEAK_NEW_IDS = 64, LEAK_PERIOD_MS = 5 * 60000, LEAKING_BURST_DIVISOR = 8 };
 
 static const struct use_spec {
     const char *name;
@@ -81,6 +84,9 @@ struct memory_account {
         bool is_needed;
         double recent_bytes; /* A leaky bucket of the freed memory, as of updated_ms. */
         int64_t updated_ms;
+        int64_t highest_refused_id;
+        int64_t new_id_count;
+        int64_t leaks_until_ms;
         struct logger_limit warnings;
     } eviction;
 };
@@ -253,6 +259,21 @@ bool memory_has_room(const struct memory_account *account, enum memory_use use, 
     return memory_limit_admits(account->budget->env, limit, use_of_pool(account, pool), bytes);
 }
 
+bool memory_admit_producer(struct memory_account *account, int64_t producer_id, int64_t bytes)
+{
+    if (memory_admit(account, MEMORY_PRODUCER_STATE, bytes)) {
+        return true;
+    }
+    struct env *env = account->budget->env;
+    if (producer_id > account->eviction.highest_refused_id && env != NULL) {
+        account->eviction.highest_refused_id = producer_id;
+        if (++account->eviction.new_id_count % LEAK_NEW_IDS == 0) {
+            account->eviction.leaks_until_ms = env_now_ms(env) + LEAK_PERIOD_MS;
+        }
+    }
+    return false;
+}
+
 bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_t expiration_ms)
 {
     ASSERT(!is_unowned(account) && bytes > 0 && expiration_ms > 0);
@@ -273,7 +294,9 @@ bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_
         double recent_bytes =
             MAX(MIN(account->eviction.recent_bytes, (double)(burst_bytes + bytes)) - drained_bytes,
                 0.0);
-        if (recent_bytes >= (double)burst_bytes) {
+        bool is_leaking = now_ms < account->eviction.leaks_until_ms;
+        if (recent_bytes >=
+            (double)(is_leaking ? burst_bytes / LEAKING_BURST_DIVISOR : burst_bytes)) {
             return false;
         }
         account->eviction.recent_bytes = recent_bytes + (double)bytes;

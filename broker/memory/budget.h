@@ -46,13 +46,15 @@ bool memory_admit_audit(struct memory_account *account, size_t request_bytes);
 void memory_report_refusal(const struct memory_account *account, const char *use,
                            const char *setting);
 
+/* memory_admit() for the state of a new producer. The refused ids show whether a leak goes on. */
+bool memory_admit_producer(struct memory_account *account, int64_t producer_id, int64_t bytes);
 /* Returns true if the caller must evict an idle producer of `bytes` that the account owns, and
  * reduce its charge at once. `expiration_ms` is producer.id.expiration.ms.
  *
  * Eviction begins when the account is refused memory, and ends when a sixteenth of its share is
  * free. Followers do not know a producer's owner, and keep it until it expires. To keep a lasting
  * leak from exhausting their memory, eviction frees only that sixteenth at once, and then a tenth
- * of the share per `expiration_ms`. */
+ * of the share per `expiration_ms`. Most of the sixteenth is held back while the leak goes on. */
 bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_t expiration_ms);
 
 /* The following functions require a budget. */

@@ -4,6 +4,7 @@
  * loaded or replicated are unowned until then. There is one charge per owner rather than per
  * producer, so that discarding the state does not have to visit every producer. */
 #include "broker/log/log_internal.h"
+#include "broker/memory/budget.h"
 
 enum {
     ABORTED_TXN_BYTES = 2 * sizeof(struct txn), /* The array grows by doubling. */
@@ -57,7 +58,7 @@ bool producer_memory_admit(const struct log *log, const struct producer_append *
     const struct producers *p = log->producers;
     const struct producer *producer = producer_table_find(&p->table, append->id);
     if (producer == NULL) {
-        return memory_admit(account, MEMORY_PRODUCER_STATE, PRODUCER_BYTES);
+        return memory_admit_producer(account, append->id, PRODUCER_BYTES);
     }
     bool may_add_aborted = append->transactional && producer->txn_first_offset < 0 &&
                            producer->owner != 0 &&

@@ -312,17 +312,23 @@ static int leak_producers(struct log_fixture *fx, struct memory_account *account
     return count;
 }
 
+static struct log_fixture *open_log_for_eviction(struct memory_limits limits)
+{
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.producer_id_expiration_ms = 86400000;
+    fx->config.segment_bytes = 1 << 20;
+    log_configure(fx->log, &fx->config);
+    memory_budget_configure(fx->env, limits);
+    return fx;
+}
+
 /* The expected values are those of broker/docs/security.md. */
 static void test_idle_producers_are_evicted(void **state)
 {
     (void)state;
     enum { REPLICATED, OF_BOB, IN_TRANSACTION, ACTIVE, FIRST_LEAKED };
-    struct log_fixture *fx = open_keyed_log(false);
-    fx->config.producer_id_expiration_ms = 86400000;
-    fx->config.segment_bytes = 1 << 20;
-    log_configure(fx->log, &fx->config);
-    memory_budget_configure(
-        fx->env, (struct memory_limits){.budget_bytes = 1 << 30, .share_bytes = 1 << 20});
+    struct log_fixture *fx = open_log_for_eviction(
+        (struct memory_limits){.budget_bytes = 1 << 30, .share_bytes = 1 << 20});
     struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
     struct memory_account *bob = memory_account_of(fx->env, "User:bob", "10.0.0.7");
     append_from(fx, REPLICATED, 1, 1);
@@ -366,14 +372,35 @@ static void test_idle_producers_are_evicted(void **state)
     fixture_free(fx);
 }
 
+static void test_eviction_is_kept_for_the_end_of_a_leak(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log_for_eviction((struct memory_limits){.budget_bytes = 4 << 20});
+    struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
+    int64_t next_id = 0;
+    int share = leak_producers(fx, alice, &next_id);
+    for (int minute = 0; minute < 180; minute++) {
+        for (int i = 0; i < 60; i++) {
+            (void)leak_producers(fx, alice, &next_id);
+        }
+        check_producers_for(fx, 1);
+    }
+    for (int minute = 0; minute < 6; minute++) { /* The corrected application retries. */
+        for (int i = 0; i < 600; i++) {
+            (void)append_for(fx, alice, next_id + i % 20, 0);
+        }
+        check_producers_for(fx, 1);
+    }
+    assert_in_range(leak_producers(fx, alice, &next_id), share / 20, share / 15);
+    memory_account_unref(alice);
+    memory_budget_close(fx->env);
+    fixture_free(fx);
+}
+
 static void test_eviction_after_outage_and_restart(void **state)
 {
     (void)state;
-    struct log_fixture *fx = open_keyed_log(false);
-    fx->config.producer_id_expiration_ms = 86400000;
-    fx->config.segment_bytes = 1 << 20;
-    log_configure(fx->log, &fx->config);
-    memory_budget_configure(fx->env, (struct memory_limits){.budget_bytes = 4 << 20});
+    struct log_fixture *fx = open_log_for_eviction((struct memory_limits){.budget_bytes = 4 << 20});
     struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
     int64_t next_id = 0;
     int share = leak_producers(fx, alice, &next_id);
@@ -434,6 +461,7 @@ int main(void)
         cmocka_unit_test(test_expiry_runs_in_steps),
         cmocka_unit_test(test_producer_state_is_charged),
         cmocka_unit_test(test_idle_producers_are_evicted),
+        cmocka_unit_test(test_eviction_is_kept_for_the_end_of_a_leak),
         cmocka_unit_test(test_eviction_after_outage_and_restart),
         cmocka_unit_test(test_small_rolls_are_limited),
     };
