@@ -49,7 +49,7 @@ struct reported_election {
     int32_t partition;
     int32_t epoch;
     char topic[256];
-    bool is_in_history;
+    bool needs_event;
 };
 
 struct election_checker {
@@ -139,7 +139,12 @@ static bool check_elections(void *ctx, const struct image_topic *topic)
         }
         if (after->recovery == IMAGE_RECOVERING &&
             unclean_count(self->controller) > self->unclean_counts[at]) {
-            struct reported_election election = {topic->id, i, after->leader_epoch, "", false};
+            /* A partition stays RECOVERING through a clean election, which can share its batch with
+             * the unclean elections that were counted. */
+            bool is_clean = after->clean_since_epoch != after->leader_epoch &&
+                            (ids_contain(before->isr, after->leader) ||
+                             ids_contain(before->elr, after->leader));
+            struct reported_election election = {topic->id, i, after->leader_epoch, "", !is_clean};
             snprintf(election.topic, sizeof election.topic, "%s", topic->name);
             *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) = election;
         }
@@ -187,7 +192,7 @@ static void check_loss_event(struct election_checker *self, const struct server 
         if (event_summary_covers(event, wire_str(election->topic)) &&
             (event->partition < 0 || event->partition == election->partition)) {
             has_cause = true;
-            election->is_in_history |= event->loss > 0;
+            election->needs_event &= event->loss == 0;
         }
     }
     if (!has_cause) {
@@ -223,7 +228,7 @@ static void check_loss_is_reported(void *ctx, struct replica *replica)
     }
     FOR_EACH(election, self->reported, self->reported_count) {
         const struct image_partition *partition =
-            election->is_in_history ? NULL : replica_metadata(replica);
+            election->needs_event ? replica_metadata(replica) : NULL;
         if (partition != NULL && election->partition == replica->key.partition &&
             uuid_equal(&election->topic_id, &replica->key.topic_id) &&
             election->epoch == partition->leader_epoch &&
