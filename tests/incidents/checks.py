@@ -130,7 +130,7 @@ class Operator:
         self.require_success(working, 'advice caused an outage', list(changes))
         for _ in range(ROUNDS):
             after = self.check_cluster()
-            worse = [output for output in after if max(before.status for before in outputs) < output.status]
+            worse = [output for before, output in zip(outputs, after) if before.status < output.status]
             if not worse:
                 break
             time.sleep(10)
