@@ -247,7 +247,7 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
     /* The first poll ends before its probe shows whether a fenced broker is running. */
     bool awaits_probe = m->taken_ms == m->first_ms &&
                         ARRAY_ANY(b, m->brokers, m->broker_count,
-                                  b->fenced && broker_status_of(b)->contact == CONTACT_UNKNOWN);
+                                  b->fenced && broker_status_of(b)->contact == CONTACT_SILENT);
     bool retries = view_ops_of(o->view)->rows_from != MODEL_CONNECT &&
                    (model_count(m).brokers_missing == 0 || awaits_probe) &&
                    m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&

@@ -207,8 +207,9 @@ static void set_contact(struct model *draft, struct model_broker *b, enum err er
     struct broker_status *s = broker_status_set(draft, b);
     s->contact = error == ERR_REFUSED                              ? CONTACT_REFUSED
                  : error == ERR_ACCESS || error == ERR_UNSUPPORTED ? CONTACT_DENIED
-                 : error == ERR_NONE && b->fenced                  ? CONTACT_WHILE_FENCED
-                                                                   : CONTACT_UNKNOWN;
+                 : !b->fenced                                      ? CONTACT_UNKNOWN
+                 : error == ERR_NONE                               ? CONTACT_WHILE_FENCED
+                                                                   : CONTACT_SILENT;
     s->connect_error = error == ERR_NONE ? NULL : arena_strdup(&draft->arena, why);
 }
 
@@ -246,7 +247,7 @@ static bool has_own_address(const struct model *m, const struct model_broker *b)
 }
 
 /* The client never learns of other brokers, and is replaced in case the address has changed. */
-static void probe_fenced(struct probe *probe, const struct model_broker *b)
+static void probe_fenced(struct probe *probe, struct model_broker *b)
 {
     struct poll *p = probe->poll;
     bool is_wanted = b->fenced && has_own_address(p->draft, b);
@@ -261,6 +262,9 @@ static void probe_fenced(struct probe *probe, const struct model_broker *b)
     if (is_due) {
         probe->dirs_sent_ms = clock_ms();
         probe->fenced_client = admin_client_new_at(p->client, b->host, b->port);
+        if (broker_status_of(b)->contact == CONTACT_UNKNOWN) {
+            broker_status_set(p->draft, b)->contact = CONTACT_SILENT;
+        }
     }
     if (probe->fenced_client == NULL || probe->awaits_fenced) {
         return;
@@ -288,7 +292,7 @@ static void probe_fenced(struct probe *probe, const struct model_broker *b)
 
 void poll_probe_fenced_brokers(struct poll *p)
 {
-    FOR_EACH(b, p->draft->brokers, p->on_demand ? 0 : p->draft->broker_count) {
+    FOR_EACH_MUTABLE(b, p->draft->brokers, p->on_demand ? 0 : p->draft->broker_count) {
         probe_fenced(get_probe(p, b->id), b);
     }
 }

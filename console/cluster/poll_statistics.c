@@ -111,7 +111,8 @@ static int32_t wanted_sections(const struct poll *p)
             : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
-    sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_CLIENTS : 0;
+    sections |=
+        poll_part_in_scope(p, MODEL_MEMBERS) || p->scope.restart_safety ? STATISTICS_CLIENTS : 0;
     return sections;
 }
 

@@ -41,6 +41,7 @@ enum broker_contact {
     CONTACT_UNKNOWN,
     CONTACT_REFUSED,     /* Nothing listens at its address. */
     CONTACT_DENIED,      /* The TLS handshake or the login failed, so a process is running. */
+    CONTACT_SILENT,      /* It is fenced, and has neither refused nor answered a probe. */
     CONTACT_WHILE_FENCED /* It responded. */
 };
 

@@ -21,6 +21,7 @@ enum { CURRENT_DISK_MS = 10000 };
 enum fault {
     DOWN_AND_FULL,
     DOWN,
+    SILENT,
     FENCED,
     INACCESSIBLE,
     UNRESPONSIVE,
@@ -48,6 +49,9 @@ static const struct {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
                        "free space on the disk, then start the broker if it has stopped"},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
+    [SILENT] = {MODEL_REASON_FENCED, "is fenced and not responding",
+                "are fenced and not responding",
+                "check the host, the network and the broker's log"},
     [FENCED] = {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
                 "check the broker's log, and its network path to the controllers"},
     [INACCESSIBLE] = {MODEL_REASON_UNRESPONSIVE, "is not accessible to this console",
@@ -102,9 +106,10 @@ static enum fault fault_of(const struct model_broker *b)
         return NO_FAULT;
     }
     if (!b->alive) {
-        return broker_full_dir(b) != NULL        ? DOWN_AND_FULL
-               : broker_is_fenced_but_running(b) ? FENCED
-                                                 : DOWN;
+        return broker_full_dir(b) != NULL                       ? DOWN_AND_FULL
+               : broker_is_fenced_but_running(b)                ? FENCED
+               : broker_status_of(b)->contact == CONTACT_SILENT ? SILENT
+                                                                : DOWN;
     }
     if (b->unresponsive_since_ms != 0) {
         return broker_status_of(b)->contact == CONTACT_DENIED ? INACCESSIBLE : UNRESPONSIVE;
@@ -284,7 +289,7 @@ static bool explain_other_history(const struct model *m, struct model_cause *c)
 static void add_command(const struct model *m, const struct model_broker *b, enum fault fault,
                         struct model_cause *c)
 {
-    if (fault == DOWN) {
+    if (fault == DOWN || fault == SILENT) {
         if (!explain_other_history(m, c)) {
             broker_advice_add_for_down(m, b, c->remedy);
         }
@@ -437,8 +442,8 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
     switch ((int)r->id) {
     case MODEL_REASON_VOTER_UNRESPONSIVE:
         return count_lost_voters(m, DOWN_AND_FULL) + count_lost_voters(m, DOWN) +
-                   count_lost_voters(m, FENCED) + count_lost_voters(m, INACCESSIBLE) +
-                   count_lost_voters(m, UNRESPONSIVE) ==
+                   count_lost_voters(m, SILENT) + count_lost_voters(m, FENCED) +
+                   count_lost_voters(m, INACCESSIBLE) + count_lost_voters(m, UNRESPONSIVE) ==
                r->count;
     case MODEL_REASON_UNREAD:
         return model_quorum_is_lost(m) || repeats_late_broker(d, r) ||

@@ -1,6 +1,7 @@
 #include "console/model/client_failures.h"
 
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 
 enum { OUTDATED_MS = 30000 };
 
@@ -91,6 +92,37 @@ const struct model_client_failure *client_failures_worst(const struct model *m,
     const struct model_client_failure *worst = NULL;
     (void)find_failures(m, reason, &worst);
     return worst;
+}
+
+bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b)
+{
+    int count = client_failures_of_broker(m, b);
+    return count > 0 &&
+           ARRAY_ANY(f, b->status->client_failures, count,
+                     f->kind == CLIENT_FAILURE_LIMIT && f->state >= CLIENT_FAILURE_REPEATED &&
+                         (strstr(text_or(f->error, ""), "max.connections") != NULL ||
+                          strstr(text_or(f->error, ""), "open file limit") != NULL));
+}
+
+static bool has_connections(const struct model *m, const struct model_client_failure *f)
+{
+    return f->user != NULL && m->clients != NULL &&
+           ARRAY_ANY(c, m->clients->items, m->clients->count,
+                     c->kind == CLIENT_APPLICATION && c->connections > 0 &&
+                         str_equal(c->user, f->user) && str_equal(c->host, f->host));
+}
+
+const struct model_client_failure *client_failures_find_outdated_login(const struct model *m)
+{
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        for (int i = 0; i < client_failures_of_broker(m, b); i++) {
+            const struct model_client_failure *f = &b->status->client_failures[i];
+            if (client_failure_reason(f) == MODEL_REASON_FAILED_LOGINS && has_connections(m, f)) {
+                return f;
+            }
+        }
+    }
+    return NULL;
 }
 
 /* Appends a client's text so that it cannot pass for an advised command (advice.h). */

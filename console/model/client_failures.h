@@ -40,3 +40,9 @@ const struct model_client_failure *client_failures_worst(const struct model *m,
 /* Adds the client, the error and the remedy to the cause of the failure's condition. */
 void client_failure_describe(const struct model *m, const struct model_client_failure *f,
                              const char *advice, struct model_cause *out);
+
+/* Returns true if the broker keeps refusing connections at one of its limits. */
+bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b);
+/* Returns the repeated failed login of an application that works only because its connections are
+ * older, or NULL. The user and the host must match, so a stranger cannot cause this. */
+const struct model_client_failure *client_failures_find_outdated_login(const struct model *m);

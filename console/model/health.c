@@ -5,6 +5,7 @@
  * health_conditions.h). The same predicate produces the count on the overview screen and filters
  * the detail screen, so the two agree. */
 
+#include "console/model/client_failures.h"
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/links.h"
@@ -260,6 +261,20 @@ void model_count_reasons(struct model *draft)
     count_all(draft, draft->counted);
 }
 
+/* Replaces the advice to elect while followers or clients may not reach a preferred leader. */
+static void withhold_election(const struct model *m, struct model_reason *reason)
+{
+    if (links_any_broker_unreachable(m)) {
+        reason->cause = "leadership leaves a broker that its followers cannot reach";
+        reason->advice = "repair the links before moving leaders back";
+    } else if (client_failures_find_outdated_login(m) != NULL ||
+               ARRAY_ANY(b, m->brokers, m->broker_count,
+                         b->alive && (b->unresponsive_since_ms != 0 ||
+                                      client_failures_at_connection_limit(m, b)))) {
+        reason->advice = "move them back once clients can connect to every broker";
+    }
+}
+
 int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS])
 {
     int64_t counts[MODEL_REASON_COUNT] = {0};
@@ -289,9 +304,8 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
                                                .what = c->what,
                                                .cause = c->cause,
                                                .advice = c->advice};
-            if (id == MODEL_REASON_NOT_PREFERRED && links_any_broker_unreachable(m)) {
-                out[count].cause = "leadership leaves a broker that its followers cannot reach";
-                out[count].advice = "repair the links before moving leaders back";
+            if (id == MODEL_REASON_NOT_PREFERRED) {
+                withhold_election(m, &out[count]);
             }
             name_brokers(m, &out[count++]);
         }

@@ -1,6 +1,7 @@
 #include "console/model/outage.h"
 
 #include "console/model/broker_status.h"
+#include "console/model/client_failures.h"
 #include "console/model/freshness.h"
 #include "console/model/links.h"
 #include "console/model/text_format.h"
@@ -284,6 +285,24 @@ static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
     return m->awaits_links ? "the links between the nodes have not been read yet" : NULL;
 }
 
+/* Returns why the clients of a lost broker may be unable to connect to its successors, or NULL. */
+static const char *find_client_doubt(const struct outage *o, char out[TEXT_MAX])
+{
+    const struct model *m = o->model;
+    if (!ARRAY_ANY(id, o->nodes, o->node_count, model_broker_is_alive(m, *id))) {
+        return NULL;
+    }
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (outage_spares(o, b->id) && client_failures_at_connection_limit(m, b)) {
+            return text_format(out, "broker %d may become a leader, but is at a connection limit",
+                               (int)b->id);
+        }
+    }
+    return client_failures_find_outdated_login(m) != NULL
+               ? "a connected application fails its new logins, so it could not reconnect"
+               : NULL;
+}
+
 const char *outage_link_remark(const struct model *m)
 {
     return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_UNSUPPORTED)
@@ -299,6 +318,7 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     const char *doubt = outage_find_doubt(o, impact);
     char text[TEXT_MAX];
     doubt = doubt != NULL ? doubt : find_link_doubt(o, text);
+    doubt = doubt != NULL ? doubt : find_client_doubt(o, text);
     if (model_quorum_is_lost(m)) {
         explain(&v, "no: no controller", "there is no controller to elect new leaders");
         return v;

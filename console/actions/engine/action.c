@@ -98,6 +98,22 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
     }
 }
 
+/* This only warns, because clients may reach a broker that the console does not. */
+static void warn_of_unresponsive_leader(struct action_plan *plan, const struct model *m)
+{
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        const struct model_broker *b = action_row_needs(plan, row, ACTION_PHASE_LEADERS)
+                                           ? model_find_broker(m, (int32_t)row->after)
+                                           : NULL;
+        if (b != NULL && b->unresponsive_since_ms != 0) {
+            PLAN_NOTE(plan,
+                      "Broker %d does not respond to this console, so clients may not reach it.",
+                      (int)b->id);
+            return;
+        }
+    }
+}
+
 /* Skips the elections of brokers that an in-sync follower cannot reach, because writes would stall.
  * A plan that copies data, or that the controller runs, only gets a note. */
 static void review_new_leaders(struct action_plan *plan, const struct model *m, bool is_undo)
@@ -136,6 +152,7 @@ static void review_new_leaders(struct action_plan *plan, const struct model *m, 
         PLAN_NOTE(plan, "%s: %s.", may_skip ? "Some leaders stay" : "Writes may stall",
                   links_text(found, TEXT_BUFFER));
     }
+    warn_of_unresponsive_leader(plan, m);
 }
 
 static void await_query(const struct action *a, struct action_plan *plan, const struct model *m)

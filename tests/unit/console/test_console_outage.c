@@ -11,6 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "console/model/broker_status.h"
+#include "console/model/client_failures.h"
+#include "console/model/clients.h"
 #include "console/model/fields.h"
 #include "console/model/links.h"
 #include "console/model/outage_report.h"
@@ -145,6 +148,70 @@ static void test_links_decide_restarts(void **state)
         assert_string_equal(outage_judge_broker(m, model_find_broker(m, c->lost)).brief,
                             c->verdict);
         assert_int_equal(m->counted[MODEL_REASON_LINK_DOWN], c->broken_count);
+        model_unref(m);
+    }
+}
+
+static bool has_cause(const struct model *m, const char *text)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    int count = model_causes(m, causes);
+    return ARRAY_ANY(c, causes, count,
+                     strstr(c->what, text) != NULL || strstr(c->remedy, text) != NULL);
+}
+
+/* Source: the seeds 2, 32 and 34 of tests/incidents. */
+static void test_leaders_move_only_where_clients_can_connect(void **state)
+{
+    static const struct {
+        enum client_failure_kind kind;
+        const char *error;
+        const char *host;
+        bool is_unresponsive;
+        bool is_safe;
+    } cases[] = {
+        {CLIENT_FAILURE_LOGIN, "SASL_AUTHENTICATION_FAILED", "stranger", false, true},
+        {CLIENT_FAILURE_LOGIN, "SASL_AUTHENTICATION_FAILED", "stranger", true, false},
+        {CLIENT_FAILURE_LOGIN, "SASL_AUTHENTICATION_FAILED", "shop", false, false},
+        {CLIENT_FAILURE_LIMIT, "listener.name.client.max.connections", NULL, false, false},
+        {CLIENT_FAILURE_LIMIT, "audit_backlog", NULL, false, true},
+    };
+    (void)state;
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct model *m = new_cluster("456", 2);
+        struct model_client client = {.user = "app", .host = "shop", .connections = 1};
+        struct model_clients clients = {.items = &client, .count = 1};
+        struct model_client_failure failure = {.kind = c->kind,
+                                               .state = CLIENT_FAILURE_REPEATED,
+                                               .user = "app",
+                                               .host = c->host,
+                                               .error = c->error};
+        struct broker_status *s = broker_status_set(m, &m->brokers[3]);
+        s->read_ms = NOW_MS;
+        s->client_failures = &failure;
+        s->client_failure_count = 1;
+        m->clients = &clients;
+        m->brokers[3].unresponsive_since_ms = c->is_unresponsive ? NOW_MS : 0;
+        m->topics[0].partitions[0].leader = 5;
+        model_freeze(m);
+        assert_int_equal(outage_judge_broker(m, &m->brokers[4]).safety == OUTAGE_SAFE, c->is_safe);
+        assert_int_equal(has_cause(m, "barnabas partition elect"), c->is_safe);
+        model_unref(m);
+    }
+}
+
+static void test_silent_broker_is_not_called_down(void **state)
+{
+    (void)state;
+    for (int is_silent = 0; is_silent < 2; is_silent++) {
+        struct model *m = new_cluster("456o", 2);
+        m->brokers[5].alive = false;
+        m->brokers[5].fenced = true;
+        broker_status_set(m, &m->brokers[5])->contact =
+            is_silent ? CONTACT_SILENT : CONTACT_REFUSED;
+        model_freeze(m);
+        assert_true(
+            has_cause(m, is_silent ? "broker 6 is fenced and not responding" : "broker 6 is down"));
         model_unref(m);
     }
 }
@@ -370,6 +437,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_effects_and_remedies),
         cmocka_unit_test(test_links_decide_restarts),
+        cmocka_unit_test(test_leaders_move_only_where_clients_can_connect),
+        cmocka_unit_test(test_silent_broker_is_not_called_down),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
         cmocka_unit_test(test_safe_is_qualified),
         cmocka_unit_test(test_invalid_selections),
