@@ -19,16 +19,18 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (segment->exists) {
-            *MEM_PUSH(entry->manifest, entry->manifest_count, entry->manifest_capacity) =
-                (struct manifest_entry){.base_offset = segment->base_offset,
-                                        .end_offset = segment->end_offset,
-                                        .size = segment->size,
-                                        .max_timestamp = segment->max_timestamp,
-                                        .max_timestamp_offset = segment->max_timestamp_offset,
-                                        .first_timestamp = segment->first_timestamp,
-                                        .unindexed_bytes = segment->unindexed_bytes,
-                                        .producers = producers,
-                                        .index_crc = index_checksum(&segment->index)};
+            *MEM_PUSH(entry->manifest, entry->manifest_count,
+                      entry->manifest_capacity) = (struct manifest_entry){
+                .base_offset = segment->base_offset,
+                .end_offset = segment->end_offset,
+                .size = segment->size,
+                .max_timestamp = segment->max_timestamp,
+                .max_timestamp_offset = segment->max_timestamp_offset,
+                .first_timestamp = segment->first_timestamp,
+                .unindexed_bytes = segment->unindexed_bytes,
+                .producers = producers,
+                .index_crc = segment->lacks_timestamps ? MANIFEST_INCOMPLETE_INDEX
+                                                       : (int64_t)index_checksum(&segment->index)};
         }
     }
 }

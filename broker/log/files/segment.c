@@ -35,6 +35,9 @@ struct segment *segment_from_summary(struct segment_summary *summary, int64_t no
 
 int64_t segment_largest_timestamp(const struct segment *segment)
 {
+    if (segment->lacks_timestamps) {
+        return MAX(segment->max_timestamp, segment->modified_ms);
+    }
     return segment->max_timestamp >= 0 ? segment->max_timestamp : segment->modified_ms;
 }
 

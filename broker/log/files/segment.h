@@ -36,6 +36,7 @@ struct segment {
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;
+    bool lacks_timestamps;  /* max_timestamp was computed without some damaged batches */
     enum log_access access; /* that of the claim on the segment; only the arbiter sets it */
     enum snapshot_state snapshot;
     struct producer_table *producers; /* the content of a pending snapshot, or NULL */
@@ -53,7 +54,8 @@ struct segment *segment_new(int64_t base_offset, int64_t created_ms);
 /* Creates a segment for an existing file and takes ownership of the summary's index. */
 struct segment *segment_from_summary(struct segment_summary *summary, int64_t now_ms);
 /* Returns the timestamp that retention uses: the largest record timestamp, or the modification time
- * if there is none (Kafka's LogSegment.largestTimestamp). */
+ * if there is none (Kafka's LogSegment.largestTimestamp). While damage hides timestamps, it is the
+ * later of the two. */
 int64_t segment_largest_timestamp(const struct segment *segment);
 void segment_append(struct segment *segment, const struct batch *batch,
                     int32_t index_interval_bytes);

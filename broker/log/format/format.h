@@ -76,6 +76,10 @@ struct manifest_entry {
     int64_t index_crc; /* index_checksum of the active segment; 0 for other segments */
 };
 
+/* The index_crc of a segment whose timestamps omit damaged batches. The next start reads the log.
+ */
+enum { MANIFEST_INCOMPLETE_INDEX = -1 };
+
 /* The damaged files that one job has rebuilt, for its log message. */
 struct rebuilt_files {
     int count;

@@ -148,6 +148,7 @@ bool survey_indexes_use_manifest(const struct survey *survey, struct log_facts *
     size_t count = points->manifest_count;
     if (!points->is_clean || count == 0 ||
         points->manifest[count - 1].end_offset != points->recovery_point ||
+        ARRAY_ANY(entry, points->manifest, count, entry->index_crc == MANIFEST_INCOMPLETE_INDEX) ||
         !survey_indexes_match_manifest(survey, facts)) {
         return false;
     }

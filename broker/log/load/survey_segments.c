@@ -230,7 +230,7 @@ static enum err read_segment(struct segment_survey *s, bool is_last)
     if (segment->reading != SEGMENT_FROM_INDEXES) {
         RETURN_IF_ERROR(scan_segment(s, file));
     }
-    return is_last || segment->is_cut || summary->max_timestamp < 0
+    return is_last || segment->is_cut || segment->invalid_count > 0 || summary->max_timestamp < 0
                ? env_fs_modified(survey->fs, file, &summary->modified_ms, survey->text)
                : ERR_NONE;
 }

@@ -380,6 +380,21 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
     return ERR_NONE;
 }
 
+/* Keeps retention from judging a segment by its intact batches alone, which may be the older ones.
+ */
+static void mark_unindexed_segments(struct log *log)
+{
+    for (size_t i = 0; i < log->segment_count; i++) {
+        log->segments[i]->lacks_timestamps = false;
+    }
+    for (size_t i = 0; i < log_damage_count(log); i++) {
+        size_t at = log_segment_index(log, log_damage_at(log, i)->first_offset);
+        if (log->damage->entries[i].unindexed && at < log->segment_count) {
+            log->segments[at]->lacks_timestamps = true;
+        }
+    }
+}
+
 void damage_list_adopt(struct log *log, const struct damage_findings *findings)
 {
     struct err_text text;
@@ -394,6 +409,7 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings)
             log->damage->entries[k].may_lack_epochs = log->damage->may_lack_epochs;
         }
     }
+    mark_unindexed_segments(log);
     const struct producers_damage *replayed = &log->producers->damage;
     if (replayed->found && damage_list_find(log, replayed->first_offset) == NULL) {
         log_check_segment(log, replayed->first_offset);
@@ -420,6 +436,7 @@ void damage_list_replace(struct log *log, const struct log_damage *range,
         count--;
     }
     splice_entries(list, index, 1, rest, count);
+    mark_unindexed_segments(log);
     log_report_change(log);
     if (count > 0 && list->entries[index + count - 1].range.next_offset > end_offset) {
         list->entries[index + count - 1].range.next_offset = end_offset;
@@ -439,6 +456,7 @@ void damage_list_remove(struct log *log, int64_t from, int64_t to)
     }
     size_t end = index_from(log, to);
     splice_entries(log->damage, first, end > first ? end - first : 0, NULL, 0);
+    mark_unindexed_segments(log);
     log_report_change(log);
     damage_schedule(log);
 }

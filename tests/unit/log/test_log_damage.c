@@ -10,6 +10,7 @@
 
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
+#include "broker/log/trim/tiering.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "broker/log/write/txn_marker.h"
@@ -1435,6 +1436,43 @@ static void test_crash_during_rebuild_of_producers(void **state)
     }
 }
 
+/* The damaged batch is the only one of its segment that is inside retention. */
+static void test_damage_does_not_shorten_retention(void **state UNUSED)
+{
+    enum { RETENTION_MS = 60000 };
+    for (int variant = 0; variant < 4; variant++) {
+        bool is_rolled = variant & 1;
+        bool is_repaired = variant & 2;
+        struct log_fixture *fx = fixture_new(1);
+        fx->repairs_damage = true;
+        assert_true(fixture_open(fx));
+        append(fx, 20, 0);
+        assert_true(fixture_run(fx, 2 * RETENTION_MS));
+        append(fx, 20, 0);
+        if (is_rolled) {
+            log_roll(fx->log);
+            append(fx, 20, 0);
+        }
+        assert_true(fixture_run(fx, RETENTION_MS / 2));
+        stop(fx, CRASH);
+        flip(fx, 1, IN_RECORDS, 0);
+        fx->config.retention_ms = RETENTION_MS;
+        start(fx, CRASH);
+        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 0);
+        stop(fx, CLEAN_RESTART);
+        start(fx, CLEAN_RESTART);
+        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 0);
+        if (is_repaired) {
+            assert_int_equal(repair_with(fx, 1, 2), ERR_NONE);
+        }
+        /* Recovery writes the active segment again, which renews its modification time. */
+        assert_true(fixture_run(fx, RETENTION_MS / (is_rolled || is_repaired ? 2 : 1) + 1000));
+        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 2 * RECORDS);
+        assert_true(fixture_close(fx));
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1444,6 +1482,7 @@ int main(void)
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
         cmocka_unit_test(test_lost_bytes),
+        cmocka_unit_test(test_damage_does_not_shorten_retention),
         cmocka_unit_test(test_truncation_in_removed_segment),
         cmocka_unit_test(test_zeroed_batch_above_checkpoints),
         cmocka_unit_test(test_torn_commit_is_not_damage),
