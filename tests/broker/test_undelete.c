@@ -912,6 +912,36 @@ static void test_directory_fails_during_an_undelete(void **state)
     assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), 1);
 }
 
+/* The power fails after the directory has got its ordinary name, and before the log has opened. */
+static void test_a_damaged_topic_id_survives_an_interrupted_undelete(void **state)
+{
+    enum { IN_ID = 30, IN_COPIED_ID = 60 };
+    for (int has_copy = 0; has_copy < 2; has_copy++) {
+        start(ONE_BROKER);
+        struct sim_node *node = brokers_get(t, 1)->node;
+        brokers_produce(t, "t", 10);
+        const char *file = arena_printf(&f->arena, "%s/u-0/partition.metadata",
+                                        log_dir_path(replica_dir(brokers_replica(t, 1, "t"))));
+        const char *copy = arena_printf(&f->arena, "%s.tmp", file);
+        brokers_stop(t, 1); /* This writes the copy. */
+        brokers_start(t, 1);
+        brokers_run(t, 5000);
+        delete_topic();
+        sim_disk_hang(node, ~0U, file, 5000000);
+        assert_int_equal(undelete_as("u"), 0);
+        brokers_kill(t, 1);
+        assert_true(sim_disk_flip(node, file, IN_ID, 1));
+        assert_true(sim_disk_flip(node, copy, IN_COPIED_ID, 1));
+        if (!has_copy) {
+            sim_disk_remove(node, copy);
+        }
+        brokers_start(t, 1);
+        brokers_run(t, 8000);
+        assert_int_equal(count_records("u"), 10);
+        stop(state);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -939,6 +969,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_failed_metadata_write_reclaims_only_its_own_volume, stop),
         cmocka_unit_test_teardown(test_a_replica_that_restarted_uncleanly_is_not_eligible, stop),
         cmocka_unit_test(test_keeps_the_state_of_share_groups),
+        cmocka_unit_test(test_a_damaged_topic_id_survives_an_interrupted_undelete),
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
         cmocka_unit_test_teardown(test_new_name_keeps_both_topics, stop),
         cmocka_unit_test_teardown(test_new_name_reaches_a_broker_that_was_down, stop),

@@ -308,6 +308,10 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
              * new partition with this name does not inherit its checkpoints. */
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;
         }
+        if (e == ERR_NONE && !t->entries[i].gone &&
+            (state == CHECKED_UNVERIFIED || uuid_is_zero(&t->entries[i].topic_id))) {
+            held_logs_recover_topic_id(fs, path, &t->entries[i].topic_id);
+        }
     }
     return e;
 }

@@ -8,6 +8,7 @@
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
+#include "common/base/crc32c.h"
 
 #define HELD_TAG      ".held"
 #define STRAY_TAG     ".left"
@@ -41,6 +42,7 @@ struct held_task {
     bool is_stray;
     bool is_erased;
     bool lacked_space;
+    bool has_records;     /* according to the checkpoints, which may be out of date */
     bool may_start_empty; /* An operator may have deleted the directory to bring back. */
 };
 
@@ -372,21 +374,61 @@ const struct set_aside_item *held_logs_find_stray(const struct log_dir *dir,
     return held != NULL && held->kind == SET_ASIDE_UNASSIGNED ? held : NULL;
 }
 
-/* A full disk must not prevent the undelete, and a missing directory is the caller's concern. */
+static void format_id_line(const struct uuid *topic_id, struct bytes *out)
+{
+    bytes_printf(out, "%s %08x\n", UUID_TEXT(topic_id), crc32c(topic_id, sizeof *topic_id));
+}
+
+void held_logs_recover_topic_id(struct env_fs *fs, const char *log_path, struct uuid *topic_id)
+{
+    LOCAL_BYTES(content);
+    LOCAL_BYTES(line);
+    AUTO_FREE char *path = path_join(log_path, UNDELETED_FILE);
+    char id_text[UUID_TEXT_BYTES];
+    struct uuid saved;
+    enum err e = env_fs_read_file(fs, path, NUMBER_FILE_BYTES_MAX, &content, NULL);
+    bytes_append(&content, "", 1);
+    const char *text = (const char *)content.data;
+    if (e != ERR_NONE || sscanf(text, "%*s %22s", id_text) != 1 || !uuid_parse(id_text, &saved)) {
+        return;
+    }
+    /* Two random ids never agree in half of their bytes. */
+    size_t equal_bytes = 0;
+    for (size_t i = 0; i < sizeof saved; i++) {
+        equal_bytes += saved.bytes[i] == topic_id->bytes[i];
+    }
+    format_id_line(&saved, &line);
+    if (strstr(text, (const char *)line.data) != NULL &&
+        (uuid_is_zero(topic_id) || equal_bytes > sizeof saved / 2)) {
+        *topic_id = saved;
+    }
+}
+
+/* The rename removes the topic id from the directory's name, and no commit point has it yet. The
+ * note keeps it, because partition.metadata may be damaged. A full disk must not prevent the
+ * undelete, and a missing directory is the caller's concern. */
 static enum err note_undelete(struct held_task *t, struct env_fs *fs)
 {
-    enum err e =
-        survey_write_number(fs, t->from, UNDELETED_FILE, t->metadata_offset, &t->task.text);
+    LOCAL_BYTES(content);
+    struct offset_list segments = {0};
+    enum err e = t->has_records
+                     ? ERR_NONE
+                     : segment_list_offsets(fs, t->from, SEGMENT_RECORDS, &segments, &t->task.text);
+    mem_free(segments.items);
+    /* A log without records has an empty directory, which must stay empty. */
+    if (e == ERR_NONE && (t->has_records || segments.count > 0)) {
+        bytes_printf(&content, "%" PRId64 "\n", t->metadata_offset);
+        format_id_line(&t->key.topic_id, &content);
+        e = file_replace_in(fs, t->from, UNDELETED_FILE, &content, &t->task.text);
+    }
     return e == ERR_NO_SPACE || e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 static void bring_back_run(struct task *task, struct env_fs *fs)
 {
     struct held_task *t = CONTAINER_OF(task, struct held_task, task);
-    enum err e = t->metadata_offset >= 0 ? note_undelete(t, fs) : ERR_NONE;
-    if (e == ERR_NONE && t->is_stray) {
-        e = file_remove_in(fs, t->from, KEPT_FILE, &task->text);
-    }
+    enum err e =
+        t->is_stray ? file_remove_in(fs, t->from, KEPT_FILE, &task->text) : note_undelete(t, fs);
     e = e == ERR_NONE ? env_fs_rename(fs, t->from, t->to, &task->text) : e;
     t->is_erased = e == ERR_NOT_FOUND && t->may_start_empty;
     if (t->is_erased) {
@@ -451,8 +493,8 @@ bool held_logs_delay_open(struct log *log)
         task->entry = entry;
         task->from = mem_strdup(held->path);
         task->to = mem_strdup(log->path);
-        /* A log without records has an empty directory, which must stay empty. */
-        task->metadata_offset = entry->high_watermark > 0 ? held->mark.offset : -1;
+        task->metadata_offset = held->mark.offset;
+        task->has_records = entry->high_watermark > 0;
         /* Only a replica that cannot be elected needs its topic id. */
         task->may_start_empty = task->is_stray && log->config->needs_topic_id;
         entry->renaming = true;

@@ -39,6 +39,10 @@ char *held_logs_stray_path(const struct log_dir *dir, const struct dir_entry *en
 /* Stores the topic's name in a log's directory if the stray's path will shorten it. Worker threads
  * only. */
 enum err held_logs_save_topic(struct env_fs *fs, const char *log_path, struct err_text *text);
+/* Corrects *topic_id, which is zero or lacks a checksum, if the log was undeleted and the note of
+ * that is intact. An entirely different id is an operator's edit, and stays. Worker threads only.
+ */
+void held_logs_recover_topic_id(struct env_fs *fs, const char *log_path, struct uuid *topic_id);
 /* Lists a -stray or -delete directory. Returns NULL for a -delete directory that is not held. */
 struct set_aside_item *held_logs_list(struct log_dir *dir, const char *path);
 /* Returns true if a held log accounts for a checkpointed partition that has no directory. */

@@ -9,6 +9,8 @@
 #define KEPT_FILE       ".barnabas-kept"
 #define TOPIC_NAME_FILE ".barnabas-topic"
 
+enum { NUMBER_FILE_BYTES_MAX = 64 }; /* of the first two */
+
 /* The reclaimable held logs of one owner in one log directory. */
 struct set_aside_owner {
     struct list items; /* oldest first */
@@ -59,10 +61,6 @@ void set_aside_retry_erasure(struct log_dir *dir, struct set_aside_item *item);
 /* Measures the item after the jobs that are already in the directory's bulk queue. */
 void survey_request(struct log_dir *dir, struct set_aside_item *item);
 
-/* The remaining functions block, and are for worker threads. */
-
-/* Returns the decimal number in a file: -1 if the file is missing, INT64_MAX if it is unreadable.
- */
+/* Returns the decimal number in a file's first line: -1 if the file is missing, INT64_MAX if it is
+ * unreadable. Worker threads only. */
 int64_t survey_read_number(struct env_fs *fs, const char *dir_path, const char *name);
-enum err survey_write_number(struct env_fs *fs, const char *dir_path, const char *name,
-                             int64_t number, struct err_text *text);

@@ -8,7 +8,7 @@
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 
-enum { ITEMS_PER_JOB = 32, NUMBER_BYTES_MAX = 32, EPOCH_FILE_BYTES_MAX = 16 << 20 };
+enum { ITEMS_PER_JOB = 32, EPOCH_FILE_BYTES_MAX = 16 << 20 };
 
 /* The worker's copy of an item's fields. */
 struct item_survey {
@@ -37,7 +37,7 @@ int64_t survey_read_number(struct env_fs *fs, const char *dir_path, const char *
 {
     LOCAL_BYTES(content);
     AUTO_FREE char *path = path_join(dir_path, name);
-    enum err e = env_fs_read_file(fs, path, NUMBER_BYTES_MAX, &content, NULL);
+    enum err e = env_fs_read_file(fs, path, NUMBER_FILE_BYTES_MAX, &content, NULL);
     bytes_printf(&content, "%s", ""); /* Terminates the text. */
     char *end = NULL;
     int64_t number = strtoll((const char *)content.data, &end, 10);
@@ -47,8 +47,8 @@ int64_t survey_read_number(struct env_fs *fs, const char *dir_path, const char *
     return e == ERR_NOT_FOUND ? -1 : INT64_MAX;
 }
 
-enum err survey_write_number(struct env_fs *fs, const char *dir_path, const char *name,
-                             int64_t number, struct err_text *text)
+static enum err survey_write_number(struct env_fs *fs, const char *dir_path, const char *name,
+                                    int64_t number, struct err_text *text)
 {
     LOCAL_BYTES(content);
     bytes_printf(&content, "%" PRId64 "\n", number);
