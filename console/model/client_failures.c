@@ -99,7 +99,7 @@ bool client_failures_at_connection_limit(const struct model *m, const struct mod
     int count = client_failures_of_broker(m, b);
     return count > 0 &&
            ARRAY_ANY(f, b->status->client_failures, count,
-                     f->kind == CLIENT_FAILURE_LIMIT && f->state >= CLIENT_FAILURE_REPEATED &&
+                     f->kind == CLIENT_FAILURE_LIMIT && f->state != CLIENT_FAILURE_ENDED &&
                          (strstr(text_or(f->error, ""), "max.connections") != NULL ||
                           strstr(text_or(f->error, ""), "open file limit") != NULL));
 }

@@ -41,7 +41,7 @@ const struct model_client_failure *client_failures_worst(const struct model *m,
 void client_failure_describe(const struct model *m, const struct model_client_failure *f,
                              const char *advice, struct model_cause *out);
 
-/* Returns true if the broker keeps refusing connections at one of its limits. */
+/* Returns true if the broker has recently refused connections at one of its limits. */
 bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b);
 /* Returns the repeated failed login of an application that works only because its connections are
  * older, or NULL. The user and the host must match, so a stranger cannot cause this. */
