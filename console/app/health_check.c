@@ -11,6 +11,7 @@
 #include "console/model/freshness.h"
 #include "console/model/group_causes.h"
 #include "console/model/group_progress.h"
+#include "console/model/links.h"
 #include "console/model/outage.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
@@ -115,11 +116,12 @@ static enum model_health confirm_health(const struct options *o, const struct mo
     return health;
 }
 
-/* Returns true if a broker's earlier pauses are unknown. --wait usually follows a start, so it
- * accepts the short history of a broker that has just started. */
-static bool lacks_pause_history(const struct options *o, const struct model *m)
+/* Returns true if a link is still being tested, or a broker's earlier pauses are unknown. --wait
+ * usually follows a start, so it accepts the short history of a broker that has just started. */
+static bool lacks_evidence(const struct options *o, const struct model *m)
 {
-    return ARRAY_ANY(b, m->brokers, m->broker_count,
+    return links_any_undecided(m) ||
+           ARRAY_ANY(b, m->brokers, m->broker_count,
                      broker_pauses_need_samples(m, b) &&
                          !(o->wait_healthy && broker_pauses_of(b)->is_self_reported));
 }
@@ -173,7 +175,7 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     enum model_health health = check(o, m, summary);
     bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
     int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : link_wait_ms(o, m, health);
-    if (of_cluster && health == MODEL_HEALTH_OK && lacks_pause_history(o, m)) {
+    if (of_cluster && health == MODEL_HEALTH_OK && lacks_evidence(o, m)) {
         broker_ms = o->sample_ms;
     }
     /* A pause counts only once it has ended, so the sample must not end during the decisive one. */

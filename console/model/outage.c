@@ -253,6 +253,12 @@ void outage_add_link_cause(const struct outage *o, const struct model_impact *im
     }
 }
 
+static const char *describe_unresponsive(int32_t broker, char out[TEXT_MAX])
+{
+    return text_format(out, "broker %d may become a leader, but does not respond to this console",
+                       (int)broker);
+}
+
 /* Returns why it is unknown whether the remaining nodes can take over, or NULL. */
 static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
 {
@@ -266,9 +272,7 @@ static const char *find_link_doubt(const struct outage *o, char out[TEXT_MAX])
             continue;
         }
         if (is_unresponsive(o, r->node)) {
-            return text_format(
-                out, "broker %d may become a leader, but does not respond to this console",
-                (int)r->node);
+            return describe_unresponsive(r->node, out);
         }
         if (r->state != LINKS_READ && r->state != LINKS_UNSUPPORTED) {
             return text_format(out, "node %d %s", (int)r->node, links_gap_text(r));
@@ -303,6 +307,21 @@ static const char *find_client_doubt(const struct outage *o, char out[TEXT_MAX])
                : NULL;
 }
 
+/* Returns true if the prediction counts the broker as lost, although the other nodes reach it. */
+static bool is_hidden_from_console(const struct outage *o, const struct model_broker *b)
+{
+    const struct model *m = o->model;
+    if (!b->alive || b->unresponsive_since_ms == 0 || outage_includes(o, b->id)) {
+        return false;
+    }
+    FOR_EACH_LINK_PROBLEM(link, m) {
+        if (link->to == b->id) {
+            return false;
+        }
+    }
+    return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_READ);
+}
+
 const char *outage_link_remark(const struct model *m)
 {
     return ARRAY_ANY(r, m->link_reports, m->link_report_count, r->state == LINKS_UNSUPPORTED)
@@ -321,6 +340,13 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     doubt = doubt != NULL ? doubt : find_client_doubt(o, text);
     if (model_quorum_is_lost(m)) {
         explain(&v, "no: no controller", "there is no controller to elect new leaders");
+        return v;
+    }
+    const struct model_broker *hidden =
+        ARRAY_FIND(b, m->brokers, m->broker_count, is_hidden_from_console(o, b));
+    if (hidden != NULL) {
+        v.safety = OUTAGE_UNKNOWN;
+        explain(&v, "unknown", describe_unresponsive(hidden->id, text));
         return v;
     }
     if (impact->loses_quorum) {

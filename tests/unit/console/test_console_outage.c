@@ -129,6 +129,8 @@ static void test_links_decide_restarts(void **state)
         {0, 3, false, LINK_OK, OLDER, 2, "yes", 0},
         {0, 3, false, LINK_OK, UNREPORTED, 2, "unknown", 0},
         {0, 3, false, LINK_OK, HIDDEN, 4, "unknown", 0},
+        {0, 3, false, LINK_OK, HIDDEN, 2, "unknown", 0},
+        {1, 3, false, LINK_SILENT, HIDDEN, 2, "no: quorum loss", 1},
     };
     (void)state;
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
