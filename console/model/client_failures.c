@@ -94,22 +94,30 @@ const struct model_client_failure *client_failures_worst(const struct model *m,
     return worst;
 }
 
-bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b)
-{
-    int count = client_failures_of_broker(m, b);
-    return count > 0 &&
-           ARRAY_ANY(f, b->status->client_failures, count,
-                     f->kind == CLIENT_FAILURE_LIMIT && f->state != CLIENT_FAILURE_ENDED &&
-                         (strstr(text_or(f->error, ""), "max.connections") != NULL ||
-                          strstr(text_or(f->error, ""), "open file limit") != NULL));
-}
-
+/* Returns true if an application on the failure's host, and of its user if it has one, is connected
+ * to any broker. */
 static bool has_connections(const struct model *m, const struct model_client_failure *f)
 {
-    return f->user != NULL && m->clients != NULL &&
-           ARRAY_ANY(c, m->clients->items, m->clients->count,
-                     c->kind == CLIENT_APPLICATION && c->connections > 0 &&
-                         str_equal(c->user, f->user) && str_equal(c->host, f->host));
+    return m->clients != NULL && ARRAY_ANY(c, m->clients->items, m->clients->count,
+                                           c->kind == CLIENT_APPLICATION && c->connections > 0 &&
+                                               (f->user == NULL || str_equal(c->user, f->user)) &&
+                                               str_equal(c->host, f->host));
+}
+
+bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b)
+{
+    for (int i = 0; i < client_failures_of_broker(m, b); i++) {
+        const struct model_client_failure *f = &b->status->client_failures[i];
+        const char *limit = text_or(f->error, "");
+        bool limits_connections =
+            strstr(limit, "max.connections") != NULL || strstr(limit, "open file limit") != NULL;
+        /* The limit of a single address does not matter if that address is a stranger's. */
+        if (limits_connections && f->state != CLIENT_FAILURE_ENDED &&
+            (f->kind == CLIENT_FAILURE_LIMIT || has_connections(m, f))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct model_client_failure *client_failures_find_outdated_login(const struct model *m)
@@ -117,7 +125,8 @@ const struct model_client_failure *client_failures_find_outdated_login(const str
     FOR_EACH(b, m->brokers, m->broker_count) {
         for (int i = 0; i < client_failures_of_broker(m, b); i++) {
             const struct model_client_failure *f = &b->status->client_failures[i];
-            if (client_failure_reason(f) == MODEL_REASON_FAILED_LOGINS && has_connections(m, f)) {
+            if (client_failure_reason(f) == MODEL_REASON_FAILED_LOGINS && f->user != NULL &&
+                has_connections(m, f)) {
                 return f;
             }
         }

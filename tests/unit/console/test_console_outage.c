@@ -162,7 +162,7 @@ static bool has_cause(const struct model *m, const char *text)
                      strstr(c->what, text) != NULL || strstr(c->remedy, text) != NULL);
 }
 
-/* Source: the seeds 2, 32 and 34 of tests/incidents. */
+/* Source: the seeds 2, 32, 34 and 237 of tests/incidents. */
 static void test_leaders_move_only_where_clients_can_connect(void **state)
 {
     static const struct {
@@ -176,6 +176,8 @@ static void test_leaders_move_only_where_clients_can_connect(void **state)
         {CLIENT_FAILURE_LOGIN, "SASL_AUTHENTICATION_FAILED", "stranger", true, false},
         {CLIENT_FAILURE_LOGIN, "SASL_AUTHENTICATION_FAILED", "shop", false, false},
         {CLIENT_FAILURE_LIMIT, "listener.name.client.max.connections", NULL, false, false},
+        {CLIENT_FAILURE_QUOTA, "max.connections.per.ip", "shop", false, false},
+        {CLIENT_FAILURE_QUOTA, "max.connections.per.ip", "stranger", false, true},
         {CLIENT_FAILURE_LIMIT, "audit_backlog", NULL, false, true},
     };
     (void)state;
