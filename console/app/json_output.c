@@ -372,10 +372,18 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     for (int i = 0; i < a->plan.detail_count; i++) {
         journal_set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
     }
+    json_t *figures = json_object();
+    FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
+        journal_set(plan, line->label, json_text_encode(line->text));
+    }
+    FOR_EACH(figure, a->plan.figures, a->plan.figure_count) {
+        journal_set(figures, figure->name, journal_number(figure->value));
+    }
     journal_set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     journal_set(o, "plan", plan);
     journal_set(o, "changes", changes_of(a));
     journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
+    journal_set(o, "consequences", figures);
     journal_set(o, "irreversible_reason",
                 json_text_encode(planned ? action_irreversible_reason(a) : NULL));
     journal_set(o, "brokers", loads_of(&a->plan));

@@ -8,7 +8,6 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/actions/engine/undo.h"
 #include "console/model/advice.h"
 #include "console/model/connector_secrets.h"
 
@@ -38,6 +37,9 @@ void print_plan(const struct action *a, const struct target *t, FILE *to)
 {
     char text[TEXT_MAX];
     fprintf(to, "%s\n", a->plan.title);
+    FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
+        print_detail(line->label, line->text, to);
+    }
     for (int i = 0; i < a->plan.detail_count; i++) {
         print_detail(a->plan.details[i].label, a->plan.details[i].text, to);
     }
@@ -49,10 +51,6 @@ void print_plan(const struct action *a, const struct target *t, FILE *to)
     }
     if (a->plan.possible && copy_progress_applies(a)) {
         print_detail("duration", copy_progress_estimate(a, text), to);
-    }
-    if (a->plan.possible && action_irreversible_reason(a) != NULL) {
-        snprintf(text, sizeof text, "cannot be undone: %s", action_irreversible_reason(a));
-        print_detail("undo", text, to);
     }
     if (a->plan.notice[0] != '\0') {
         print_advice(a->plan.notice, t, to);

@@ -46,13 +46,12 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
     }
+    FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
+        text_add(add_line(l, line->label, STYLE_NORMAL), "%s", line->text);
+    }
     add_details(l, &a->plan);
     if (a->plan.possible && copy_progress_applies(a)) {
         copy_progress_estimate(a, add_line(l, "duration", STYLE_NORMAL));
-    }
-    if (a->plan.possible && action_irreversible_reason(a) != NULL) {
-        text_add(add_line(l, "undo", STYLE_NORMAL), "cannot be undone: %s",
-                 action_irreversible_reason(a));
     }
     l->rows_at = l->count;
     if (a->plan.notice[0] != '\0') {

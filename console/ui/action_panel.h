@@ -8,7 +8,7 @@
 #include "console/term/theme.h"
 
 enum {
-    ACTION_MAX_LINES = 24,
+    ACTION_MAX_LINES = ACTION_MAX_CONSEQUENCES + ACTION_MAX_DETAILS + 8,
     /* Enough for the Kafka command of one partition, whatever the length of its topic's name. */
     ACTION_LINE_BYTES = 3 * TEXT_MAX
 };

@@ -13,6 +13,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/journal_entry.h"
@@ -221,6 +222,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     }
     await_first_poll(plan, m);
     review_new_leaders(plan, m, a->spec.undo);
+    if (exists && plan->possible) {
+        consequences_review(plan, a, m);
+    }
     return exists;
 }
 
@@ -561,6 +565,7 @@ static void revalidate(struct action *a, const struct model *m, const struct act
     if (same_plan(&a->plan, now)) {
         batch_begin(a, m);
     } else if (a->plan.volatile_rows && now->possible &&
+               str_equal(a->plan.confirm_name, now->confirm_name) &&
                strcmp(a->cluster_id, cluster_id_of(m)) == 0 &&
                build_plan(a, &rebuilt, m, NULL, &why)) {
         arena_free(&a->plan.arena);

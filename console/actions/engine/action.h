@@ -23,6 +23,8 @@ enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
     ACTION_GROUP_BYTES = 512,
     ACTION_MAX_DETAILS = 16,
+    ACTION_MAX_CONSEQUENCES = 12,
+    ACTION_MAX_FIGURES = 24,
     ACTION_MAX_REPLICAS = 32,
     ACTION_MAX_PARTITIONS = 1000000,
     /* The default number of partitions to change at a time. Cluster health is checked in
@@ -142,6 +144,12 @@ struct action_detail {
     char text[TEXT_MAX];
 };
 
+/* A number in the preview's consequences. */
+struct action_figure {
+    const char *name;
+    int64_t value; /* May be MODEL_UNKNOWN. */
+};
+
 /* The types of admin request that an action can send, in the order in which they are sent. For
  * example, a reassignment precedes the leader election that depends on it. */
 enum action_phase {
@@ -243,6 +251,12 @@ struct action_plan {
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
     int detail_count;
+    /* See consequences.h. These members are neither journaled nor compared. */
+    struct effect *effects; /* A list in `arena`, the latest first. */
+    struct action_detail consequences[ACTION_MAX_CONSEQUENCES];
+    int consequence_count;
+    struct action_figure figures[ACTION_MAX_FIGURES];
+    int figure_count;
     /* Identifies the target (for example by topic id), to detect that it was recreated between the
      * preview and execution. It is not displayed. */
     char fingerprint[TEXT_MAX];
