@@ -150,7 +150,7 @@ static void apply_scrub(struct description *description, const struct backup_scr
         bool is_first = logger_limit_is_first(&tier->failure_warning, env_now_ms(tier->env),
                                               TIER_WARNING_INTERVAL_MS);
         tier_log_line(partition, is_first ? LOGGER_WARN : LOGGER_DEBUG,
-                      "the backup is damaged: %s; see `barnabas backup status`", scrub->problem);
+                      "the backup is damaged: %s; see `barnabas backup describe`", scrub->problem);
     }
     tier_reset_backoff(&check->backoff);
     mem_free(check->problem);

@@ -35,7 +35,7 @@ static const struct listing {
     {"damage.json", "partition list-damage", true},
     {"healing.json", "healing describe", true},
     {"set-aside.json", "set-aside list", true},
-    {"backups.json", "backup status", true},
+    {"backups.json", "backup describe", true},
 };
 
 static int print_listing(const struct bundle_part *part, const struct options *o)

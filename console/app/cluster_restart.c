@@ -64,7 +64,7 @@ static json_t *json_nodes(const struct restart_plan *plan)
 }
 
 /* Names the broker whose leaders the restart `id` has left on other brokers, if there is one.
- * `broker restore` would undo only the newest of its evacuations, so this lists them all. */
+ * `broker return-leaders` would undo only the newest of its evacuations, so this lists them all. */
 static void report_evacuations(const struct restart_run *run, const char *id,
                                const struct options *o, bool can_resume)
 {
@@ -98,7 +98,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
     }
     if (is_unfinished) {
         report_evacuations(run, id, o, true);
-        print_change_command("resume", id, &o->target, stderr);
+        print_change_command("continue", id, &o->target, stderr);
     }
     if (o->format == FORMAT_JSON) {
         json_auto_t *document =
@@ -156,7 +156,7 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
     struct err_text text;
     char message[TEXT_MAX] = "";
     struct restart_node *node;
-    print_change_command("resume", journal_procedure_id(run->journal), &o->target, stderr);
+    print_change_command("continue", journal_procedure_id(run->journal), &o->target, stderr);
     while ((node = restart_plan_next(&run->plan, run->active_controller)) != NULL) {
         if (!restart_node(run, node, o)) {
             text_add(message, "stopped at %s %d, with %d of %d nodes done: %s",
@@ -202,7 +202,7 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
             : NULL;
     if (earlier != NULL) {
         err_set(text,
-                "rolling restart %s of this cluster is unfinished; run `barnabas change resume "
+                "rolling restart %s of this cluster is unfinished; run `barnabas change continue "
                 "%s`, or dismiss it with `barnabas change forget %s`",
                 earlier->id, earlier->id, earlier->id);
         journal_entry_free(earlier);

@@ -40,7 +40,7 @@ static const struct command_noun nouns[] = {
     {"quota", "limits for clients"},
     {"policy", "rules and limits for topics"},
     {"token", "delegation tokens, with which jobs log in as their owner"},
-    {"change", "past changes made from this machine: undo or resume them"},
+    {"change", "past changes made from this machine: undo or continue them"},
     {.name = NULL},
 };
 
@@ -99,7 +99,7 @@ static const struct command commands[] = {
      .confirm = "cluster", .example = "group.version=0 --confirm cluster"},
     {"cluster balance-leaders", "", "even out partition leaders across brokers",
      .action = &action_balance_leaders, .options = SAVE_OPTIONS, .example = "--dry-run"},
-    {"cluster balance-bytes", "", "move replicas to even out disk usage across brokers",
+    {"cluster rebalance", "", "move replicas to even out disk usage across brokers",
      .action = &action_balance_bytes, .options = MOVE_OPTIONS " no-wait", .example = "--dry-run"},
     {"cluster throttle", "RATE|off",
      "limit replication to RATE per second, such as 20MB; off removes all throttles",
@@ -117,7 +117,7 @@ static const struct command commands[] = {
      .run = migration_check_run, .is_check = true},
 
     {"broker list", "", "list the brokers", .view = &view_brokers},
-    {"broker describe", "BROKER", "show the partitions that a broker hosts",
+    {"broker list-partitions", "BROKER", "list the partitions that a broker hosts",
      .view = &view_partitions, .example = "2"},
     {"broker check", "BROKER",
      "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
@@ -136,13 +136,13 @@ static const struct command commands[] = {
      .action = &action_log_levels, .example = "2 DEBUG"},
     {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
      .action = &action_evacuate, .options = SAVE_OPTIONS, .example = "2"},
-    {"broker restore", "BROKER", "move leadership back to an evacuated broker",
+    {"broker return-leaders", "BROKER", "move leadership back to an evacuated broker",
      .action = &action_restore, .options = SAVE_OPTIONS, .example = "2"},
     {"broker begin-maintenance", "BROKER",
      "keep the cluster from rebuilding a broker that is down; broker evacuate also does this",
      .action = &action_begin_maintenance, .example = "2"},
     {"broker end-maintenance", "BROKER",
-     "let the cluster rebuild a broker again; broker restore also does this",
+     "let the cluster rebuild a broker again; broker return-leaders also does this",
      .action = &action_end_maintenance, .example = "2"},
     {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
      .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
@@ -236,12 +236,12 @@ static const struct command commands[] = {
                 "new-timestamps dry-run confirm",
      .example = "orders --key 1042 paid"},
     {"topic copy", "TOPIC[-PARTITION] DESTINATION",
-     "replay committed records, such as those of a dead-letter topic, into the topic DESTINATION, "
+     "copy committed records, such as those of a dead-letter topic, into the topic DESTINATION, "
      "with their keys, headers and timestamps",
      .run = topic_copy_run, .prompt = copy_advice_show, .prepare = topic_copy_prepare,
      .access = COMMAND_WRITES,
      .options = "from to partition key value header text jq limit to-context keep-partitions "
-                "new-timestamps rate resume dry-run confirm " PROTO_OPTIONS,
+                "new-timestamps rate continue dry-run confirm " PROTO_OPTIONS,
      .example = "orders.dlq orders --from 2h --rate 500 --dry-run"},
 
     {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",
@@ -277,25 +277,25 @@ static const struct command commands[] = {
      "move a replica to another log directory of its broker", .action = &action_move_dir,
      .example = "orders-0 2 /disk2/kafka"},
     {"partition list-damage", "", "list the damaged ranges of all replicas", .view = &view_damage},
-    {"partition skip-damage", "TOPIC PARTITION [OFFSET]",
+    {"partition skip-damage", "TOPIC-PARTITION [OFFSET]",
      "give up the records of a damaged range that cannot be repaired; OFFSET is any offset in it",
      .action = &action_skip_damage, .confirm = "TOPIC-PARTITION",
-     .example = "orders 0 1200 --dry-run"},
+     .former_synopsis = "TOPIC PARTITION [OFFSET]", .example = "orders-0 1200 --dry-run"},
 
     {"set-aside list", "[TOPIC]", "list the data that brokers keep apart from their live replicas",
      .view = &view_set_aside},
-    {"set-aside consume", "ID [topic=NAME] [broker=ID]",
+    {"set-aside consume", "ID [topic=TOPIC] [broker=BROKER]",
      "print an item's records; aborted ones, and those whose outcome is not in the item, are "
      "marked. Exits with 1 if part of it was not read",
      .run = print_item_records_run, .options = "limit committed no-decode " PROTO_OPTIONS,
      .formats = "csv raw", .example = "5f0c21ab --format json"},
-    {"set-aside purge", "ID|topic=NAME|broker=ID...",
+    {"set-aside purge", "ID|topic=TOPIC|broker=BROKER...",
      "erase these items, or all those of a topic or broker, and wait until they are gone",
      .action = &action_set_aside_purge,
      .confirm = "TOPIC, or cluster for several, if it may be the last copy",
      .example = "topic=orders broker=3 --dry-run"},
 
-    {"backup status", "", "show what a disaster would lose of each topic, and the restores",
+    {"backup describe", "", "show what a disaster would lose of each topic, and the restores",
      .view = &view_backups},
     {"backup list", "[NAME]...",
      "list the topics of a backup with their recovery points, or the partitions of some; exits "
@@ -397,7 +397,7 @@ static const struct command commands[] = {
     {"connector delete", "CONNECTOR", "delete a connector; its offsets remain",
      .action = &action_connector_delete, .confirm = "CONNECTOR if its config has secrets",
      .example = "archive"},
-    {"connector offsets", "CONNECTOR", "list a connector's offsets",
+    {"connector list-offsets", "CONNECTOR", "list a connector's offsets",
      .view = &view_connector_offsets, .example = "archive"},
     {"connector alter-offsets", "CONNECTOR @FILE|PARTITION=OFFSET...",
      "set a stopped connector's offsets: a number, earliest or latest for a sink, JSON for a "
@@ -405,7 +405,7 @@ static const struct command commands[] = {
      .action = &action_connector_offsets, .example = "archive orders-0=42"},
     {"connector reset-offsets", "CONNECTOR", "remove all offsets of a stopped connector",
      .action = &action_connector_reset, .example = "archive"},
-    {"connector plugins", "", "list the connector classes, converters and transformations",
+    {"connector list-plugins", "", "list the connector classes, converters and transformations",
      .view = &view_connector_plugins},
 
     {"subscription list", "", "list the subscriptions to clients' own metrics",
@@ -480,7 +480,7 @@ static const struct command commands[] = {
      "forbid access, whatever other ACLs allow", .action = &action_acl_deny,
      .confirm = "cluster if you could be locked out",
      .example = "alice write topic:orders host=10.9.0.0/16"},
-    {"acl delete", "USER [OPERATIONS] [RESOURCE]... [host=IP] [allow|deny]",
+    {"acl delete", "USER [OPERATIONS] [RESOURCE]... [host=ADDRESS] [allow|deny]",
      "delete a user's ACLs; an omitted argument matches everything", .action = &action_acl_delete,
      .confirm = "cluster if you could be locked out", .example = "alice topic:orders --dry-run"},
     {"acl explain", "USER OPERATION RESOURCE [host=ADDRESS]",
@@ -530,7 +530,7 @@ static const struct command commands[] = {
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
      .action = &action_undo, .options = "save-plan", .example = "last"},
-    {"change resume", "ID|last", "resume an interrupted change", .action = &action_resume,
+    {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
      .run = cluster_restart_resume, .prepare = cluster_restart_prepare, .options = RESTART_OPTIONS,
      .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
@@ -601,4 +601,17 @@ static const struct command_alias aliases[] = {
     {.name = NULL},
 };
 
-const struct grammar command_table = {commands, nouns, aliases, prompt_options_run_action};
+/* The names of release 0.10.0, which scripts may use. The guide lists them. */
+static const struct command_alias former_names[] = {
+    {"backup status", "backup describe"},
+    {"broker describe", "broker list-partitions"},
+    {"broker restore", "broker return-leaders"},
+    {"change resume", "change continue"},
+    {"cluster balance-bytes", "cluster rebalance"},
+    {"connector offsets", "connector list-offsets"},
+    {"connector plugins", "connector list-plugins"},
+    {.name = NULL},
+};
+
+const struct grammar command_table = {commands, nouns, aliases, former_names,
+                                      prompt_options_run_action};

@@ -45,11 +45,11 @@ int cluster_bundle_run(const struct options *o);
 /* Returns the exit status: 0 for a complete export, 2 for an invalid address, and otherwise 3. */
 int cluster_export_run(const struct options *o);
 
-/* Implements `cluster restart`, a rolling restart that `change resume` can continue. */
+/* Implements `cluster restart`, a rolling restart that `change continue` can continue. */
 enum err cluster_restart_prepare(struct options *o, struct err_text *text);
 /* These return an exit status of action_runner.h. */
 int cluster_restart_run(const struct options *o);
-/* Runs `change resume`: continues a rolling restart, and passes any other change to run_action().
+/* Runs `change continue`: continues a rolling restart, and passes any other change to run_action().
  */
 int cluster_restart_resume(const struct options *o);
 /* If the change `id` is a rolling restart that has left a broker evacuated, prints the commands

@@ -1,4 +1,4 @@
-/* What remains of a `topic copy`, and the file from which --resume reads it. The file holds
+/* What remains of a `topic copy`, and the file from which --continue reads it. The file holds
  * offsets, never record contents or search conditions. */
 #pragma once
 

@@ -166,7 +166,7 @@ void print_next_commands(const struct action *a, const struct options *o, FILE *
                     "throttle off`.\n");
     }
     if (action_resumable(a)) {
-        print_change_command("resume", a->entry_id, &o->target, to);
+        print_change_command("continue", a->entry_id, &o->target, to);
     }
     if (a->entry_id[0] != '\0' && a->touched && action_reversible(a)) {
         print_change_command("undo", a->entry_id, &o->target, to);

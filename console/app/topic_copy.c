@@ -372,7 +372,7 @@ static bool begin_copy(struct copy *c)
     if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
         return false;
     }
-    PRINT_ERROR("copying; the checkpoint for --resume is %s", c->checkpoint.path);
+    PRINT_ERROR("copying; the checkpoint for --continue is %s", c->checkpoint.path);
     return true;
 }
 
@@ -391,13 +391,13 @@ static bool print_remainder(const struct copy *c)
         return false;
     }
     topic_print_notice(
-        k->copied_count > 0 ? "some later records were copied too; --resume skips them" : "");
+        k->copied_count > 0 ? "some later records were copied too; --continue skips them" : "");
     LOCAL_BYTES(command);
     for (int i = 0; i < c->options->argc; i++) {
         kafka_command_option(&command, "", c->options->argv[i]);
     }
     if (c->options->records.resume == NULL) {
-        kafka_command_option(&command, "--resume", k->path);
+        kafka_command_option(&command, "--continue", k->path);
     }
     PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, text_plural(count),
                 (int)command.size, (const char *)command.data);

@@ -50,7 +50,7 @@ HEALTHY = [
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
-CONNECT = [('connectors', 'l'), ('connector', 'Enter'), ('connector-plugins', ':connector plugins', 'Enter'), ('overview-connector', '1')]
+CONNECT = [('connectors', 'l'), ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
 BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7', '7'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24']
 

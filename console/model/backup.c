@@ -102,7 +102,7 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
                              struct model_cause *out)
 {
     struct model_cause blank = {
-        .reason = r->id, .severity = r->severity, .remedy = "see: barnabas backup status"};
+        .reason = r->id, .severity = r->severity, .remedy = "see: barnabas backup describe"};
     struct model_cause *c = out;
     int missed = 0;
     int failing = 0;

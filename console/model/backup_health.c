@@ -139,7 +139,7 @@ bool backup_health_find_warning(const struct model *m, struct model_cause *out)
         }
     }
     if (count > 1) {
-        text_add(out->what, " (`backup status` lists %d more topic%s)", count - 1,
+        text_add(out->what, " (`backup describe` lists %d more topic%s)", count - 1,
                  text_plural(count - 1));
     }
     return count > 0;

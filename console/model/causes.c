@@ -303,7 +303,7 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         text_add(c->remedy, ", or move its leaders away with: barnabas broker evacuate %d",
                  (int)b->id);
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
-        text_add(c->remedy, ": barnabas cluster balance-bytes");
+        text_add(c->remedy, ": barnabas cluster rebalance");
     }
 }
 

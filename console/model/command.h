@@ -39,6 +39,8 @@ struct command {
     const struct action_ops *file_action;
     const char *file_synopsis;
     const char *file_help;
+    /* Replaces `synopsis` if a partition is given as two arguments, as in 0.10.0. May be NULL. */
+    const char *former_synopsis;
     const struct view_ops *view;
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
@@ -62,9 +64,9 @@ struct command_noun {
     const char *summary;
 };
 
-/* A short form of a command, usually the name of its view. */
+/* Another name of a command. */
 struct command_alias {
-    const char *name; /* One word, which is not a noun. */
+    const char *name;
     const char *command;
 };
 
@@ -72,7 +74,9 @@ struct command_alias {
 struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
-    const struct command_alias *aliases;
+    const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
+    /* These keep working, but help, completion and suggestions omit them. */
+    const struct command_alias *former_names;
     /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
     void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };
@@ -89,11 +93,13 @@ struct command_call {
  * there is none. The number of arguments is not checked. */
 bool command_resolve(const struct grammar *g, const char *const words[], int count,
                      struct command_call *out);
-/* These return NULL if there is no such name. They ignore aliases. */
+/* These return NULL if there is no such name. They ignore short forms; a former name gives its
+ * command. */
 const struct command *command_named(const struct grammar *g, const char *name);
 const struct command_noun *command_noun_named(const struct grammar *g, const char *name);
 
-/* Returns the row as it applies to these arguments: in its form for a file if they name one. */
+/* Returns the row as it applies to these arguments, which may select its form for a file or its
+ * former synopsis. */
 struct command command_form(const struct command *c, const char *const words[], int count);
 bool command_is_available(const struct command *c, enum command_where where);
 bool command_is_action(const struct command *c);

@@ -151,7 +151,7 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         text_add(c->symptoms, "no replica has an intact copy");
         text_add(c->remedy,
                  "restore the segment from a backup, or give up these records with: barnabas "
-                 "partition skip-damage %s %d %lld",
+                 "partition skip-damage %s-%d %lld",
                  ADVICE_NAME(range->topic), (int)range->partition, (long long)range->first_offset);
     }
     return count;

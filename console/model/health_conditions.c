@@ -639,7 +639,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "{{ $value | humanizePercentage }} free or reclaimable space.",
             .runbook = "A full directory rejects writes. Find the largest topics with `barnabas "
                 "topic list`, and then shorten their (local) retention, run `barnabas cluster "
-                "balance-bytes` or enlarge the volume. Do not delete segment files by hand."}},
+                "rebalance` or enlarge the volume. Do not delete segment files by hand."}},
     [MODEL_REASON_REMOTE_STORAGE] = {
         .key = "remote_storage_failing", .severity = MODEL_HEALTH_WARNING,
         .what = "tiering brokers failing",
@@ -683,7 +683,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "backup_problem", .severity = MODEL_HEALTH_WARNING,
         .what = "backup problems",
         .cause = "backups are late, damaged or stopped, or a restore is failing",
-        .advice = "see: barnabas backup status",
+        .advice = "see: barnabas backup describe",
         .view = "backups", .unfiltered = true,
         .count = backup_count_problems, .describe_each = backup_describe_problems,
         .alerts[0] = {.name = "BarnabasBackupOverdue", .duration = "2m",
@@ -701,13 +701,13 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "damaged, or {{ $labels.instance }} cannot check it.",
             .runbook = "The leader's [check of the store](backup.md#what-ok-means) has found an "
                 "object missing or damaged, or has not succeeded recently. `barnabas backup "
-                "status` names the object or the store's error, and the remedy."},
+                "describe` names the object or the store's error, and the remedy."},
         .alerts[2] = {.name = "BarnabasBackupHasLostRecords", .duration = "2m",
             .expr = "barnabas_backup_loss_partitions > 0",
             .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
                 "{{ $labels.instance }} have lost records that their backup still has.",
             .runbook = "A replica that lacked backed-up records has become the leader. The "
-                "backup keeps the last recovery point before that loss. `barnabas backup status` "
+                "backup keeps the last recovery point before that loss. `barnabas backup describe` "
                 "gives the commands that restore the point under another name, and that give it "
                 "up."}},
     [MODEL_REASON_HANGING] = {

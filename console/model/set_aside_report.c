@@ -85,10 +85,11 @@ bool set_aside_filter_parse(struct set_aside_filter *f, const char *const words[
         } else if (strlen(word) == ID_DIGITS && strspn(word, "0123456789abcdef") == ID_DIGITS) {
             f->ids[f->id_count++] = word;
         } else {
-            return ERR_FAIL(text, false,
-                            "%.300s: expected an id from `barnabas set-aside list`, one topic=NAME "
-                            "or one broker=ID",
-                            word);
+            return ERR_FAIL(
+                text, false,
+                "%.300s: expected an id from `barnabas set-aside list`, one topic=TOPIC "
+                "or one broker=BROKER",
+                word);
         }
     }
     return true;
@@ -117,7 +118,7 @@ const struct set_aside_entry *set_aside_filter_find(const struct set_aside_filte
                 continue;
             }
             if (found != NULL) {
-                err_set(text, "several items have the id %s; add topic=NAME or broker=ID", id);
+                err_set(text, "several items have the id %s; add topic=TOPIC or broker=BROKER", id);
                 return NULL;
             }
             found = item;

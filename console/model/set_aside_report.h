@@ -64,7 +64,8 @@ struct set_aside_filter {
     int32_t broker;    /* Or MODEL_NO_BROKER. */
 };
 
-/* Parses the words ID, topic=NAME and broker=ID into `arena`, or returns false and sets `text`. */
+/* Parses the words ID, topic=TOPIC and broker=BROKER into `arena`, or returns false and sets
+ * `text`. */
 bool set_aside_filter_parse(struct set_aside_filter *f, const char *const words[], int count,
                             struct arena *arena, struct err_text *text);
 bool set_aside_filter_matches(const struct set_aside_filter *f, const struct set_aside_entry *item);

@@ -259,8 +259,8 @@ static void evacuate_or_restore(struct ui *ui)
     char id[PROMPT_MAX_BYTES];
     if (name_broker(ui, id)) {
         bool restores = is_evacuated(ui_displayed_model(ui), (int32_t)selected_row(ui)->id.number);
-        start_named(ui, restores ? "broker restore" : "broker evacuate", (const char *const[]){id},
-                    1);
+        start_named(ui, restores ? "broker return-leaders" : "broker evacuate",
+                    (const char *const[]){id}, 1);
     }
 }
 
@@ -492,7 +492,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count)
 {
-    if (count == 0 && strcmp(c->name, "change resume") == 0 && action_is_running(&ui->action)) {
+    if (count == 0 && strcmp(c->name, "change continue") == 0 && action_is_running(&ui->action)) {
         ui->panel.hidden = false;
     } else if (ui_displayed_model(ui) == NULL) {
         UI_INFORM(ui, "the cluster has not responded yet");
@@ -677,7 +677,7 @@ static void undo_or_resume(struct ui *ui, enum input input)
         ui->panel.hidden = false;
     } else {
         action_dialog_run_command(
-            ui, command_named(ui->grammar, input == INPUT_UNDO ? "change undo" : "change resume"),
+            ui, command_named(ui->grammar, input == INPUT_UNDO ? "change undo" : "change continue"),
             &id, 1);
     }
 }
@@ -832,12 +832,12 @@ static void handle_resume_key(struct ui *ui, int key)
     action_free(&ui->action);
     key = ui->panel.drawn ? key : 0;
     if (key == 'r' || (key == 'b' && entry->reversible)) {
-        start_named(ui, key == 'r' ? "change resume" : "change undo",
+        start_named(ui, key == 'r' ? "change continue" : "change undo",
                     (const char *const[]){entry->id}, 1);
     } else if (key == 'c') {
         forget(ui, entry->id);
     } else {
-        UI_INFORM(ui, "postponed; use :change resume|undo|forget %s", entry->id);
+        UI_INFORM(ui, "postponed; use :change continue|undo|forget %s", entry->id);
     }
     journal_entry_free(entry);
 }
@@ -878,7 +878,7 @@ void action_dialog_handle_key(struct ui *ui, int key)
     if (!action_panel_key(&ui->panel, &ui->action, key, ui->now_ms) && changes_nothing) {
         UI_INFORM(ui, "nothing was changed");
     } else if (ui->panel.hidden && copy_progress_applies(&ui->action)) {
-        UI_INFORM(ui, "the %s continues; :change resume shows its progress again",
+        UI_INFORM(ui, "the %s continues; :change continue shows its progress again",
                   ui->action.plan.copies_data ? "reassignment" : "move");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);

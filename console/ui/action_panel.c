@@ -158,7 +158,8 @@ static void add_journal_commands(struct lines *l, const struct action *a)
         return;
     }
     if (action_resumable(a)) {
-        text_add(add_line(l, "to resume", STYLE_NORMAL), "barnabas change resume %s", a->entry_id);
+        text_add(add_line(l, "to continue", STYLE_NORMAL), "barnabas change continue %s",
+                 a->entry_id);
     }
     if (changed && action_reversible(a)) {
         text_add(add_line(l, "to undo", STYLE_NORMAL), "barnabas change undo %s", a->entry_id);

@@ -60,7 +60,7 @@ static void update_action_panel(struct ui *ui)
     bool done = ui->action.result == ACTION_DONE;
     ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
     if (action_resumable(&ui->action)) {
-        UI_WARN(ui, "To continue, type :change resume. %s", ui->action.headline);
+        UI_WARN(ui, "To continue, type :change continue. %s", ui->action.headline);
     }
     ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;

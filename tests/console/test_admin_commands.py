@@ -222,7 +222,7 @@ class OfflinePartition(AdminTest):
         self.assertIn('Dry run', self.barnabas('topic', 'set-replicas', 'orders', '2', '--dry-run', status=1))
         output = self.barnabas('topic', 'set-replicas', 'orders', '2', status=1)
         self.assertIn('Partly done: 2 changed, 1 left out.', output)
-        self.assertNotIn('To resume', output)
+        self.assertNotIn('To continue', output)
         self.assertEqual(self.json('change', 'describe', 'last')['status'], 'partly done')
         self.barnabas('change', 'undo', 'last')
         self.assertEqual([len(row['replicas']) for row in self.cluster.partitions('orders').values()], [1, 1, 1])

@@ -97,7 +97,7 @@ class Advice(IncidentTest):
         self.expect_causes_in_check(r'was interrupted at \d+ of 24 partitions')
 
         self.cluster.broker(3).start()
-        resume = subprocess.Popen([BARNABAS, '-b', self.cluster.bootstrap, 'change', 'resume', 'last'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        resume = subprocess.Popen([BARNABAS, '-b', self.cluster.bootstrap, 'change', 'continue', 'last'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(resume.kill)
         self.advised('partition list-reassignments')
         resume.kill()

@@ -192,7 +192,7 @@ class Backup(unittest.TestCase):
         self.assertIn('Partly done', new.run('backup restore plain --source old/ --as cut --on-gap keep-before', 1))
         self.assertIn('Started', new.run('backup restore plain --source old/ --no-wait'))
         self.wait_for_check(new, 'the restore of plain is failing')
-        self.assertRegex(new.run('backup status'), '(?s)partitions done.*' + damaged.stem)
+        self.assertRegex(new.run('backup describe'), '(?s)partitions done.*' + damaged.stem)
         damaged.write_bytes(intact)
         new.run('backup restore plain --source old/')
         self.assertEqual(len(new.read('plain')), 10)
@@ -237,7 +237,7 @@ class WithoutPrivateApis(unittest.TestCase):
     @pytest.mark.slow
     def test_commands_name_the_cause(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as state:
-            for line, status in [('backup list', 3), ('backup status', 3), ('topic list-deleted', 3), ('backup restore a', 1),
+            for line, status in [('backup list', 3), ('backup describe', 3), ('topic list-deleted', 3), ('backup restore a', 1),
                                  ('backup take-over a', 1), ('backup claim', 1), ('topic undelete a', 1), ('topic purge a', 1),
                                  ('user block a', 1), ('user list-blocked', 3)]:
                 done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', *line.split()], capture_output=True, text=True,

@@ -1,4 +1,4 @@
-"""What `backup status` and `cluster check` say about the objects in the store, and the encryption of descriptions."""
+"""What `backup describe` and `cluster check` say about the objects in the store, and the encryption of descriptions."""
 import re
 import shutil
 import tempfile
@@ -45,8 +45,8 @@ class Status(unittest.TestCase):
         return found
 
     def follow_advice(self, verb):
-        """Runs a command that both `cluster check` and `backup status` give."""
-        line = re.search(rf'barnabas (backup {verb} orders [^;\n]*)', self.cluster.run('backup status'))[1]
+        """Runs a command that both `cluster check` and `backup describe` give."""
+        line = re.search(rf'barnabas (backup {verb} orders [^;\n]*)', self.cluster.run('backup describe'))[1]
         self.assertIn(line, self.cluster.run('cluster check --sample 0.1', 1))
         self.cluster.run(line + (' --confirm orders' if verb == 'purge' else ' --no-groups'))
 

@@ -141,7 +141,7 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'interrupted')])
         self.assertEqual(self.in_maintenance(), [] if SOFTWARE.is_kafka else [active])
         self.assertIn('is unfinished', run(self.cluster, *self.command, status=1))
-        result = run(self.cluster, 'change', 'resume', 'last', '--format', 'json')
+        result = run(self.cluster, 'change', 'continue', 'last', '--format', 'json')
         self.assertEqual([(node['node'], node['state'], node['verified']) for node in result['nodes']], [(active, 'done', True)])
         self.assertRegex(result['nodes'][0]['new_version'], r'metadata.version' if SOFTWARE.is_kafka else r'^\d+\.\d+')
         self.assertEqual((self.restarted, self.leading), ([active], []))
@@ -181,7 +181,7 @@ class Restart(unittest.TestCase):
                 for pattern in patterns[:1] if SOFTWARE.is_kafka else patterns:
                     self.read_until(pattern)
                 self.kill_console()
-            self.spawn('change', 'resume', 'last')
+            self.spawn('change', 'continue', 'last')
         self.read_until('Restarted 5 nodes.$')
         self.assertEqual(self.console.wait(60), 0)
         self.assertEqual((collections.Counter(self.restarted[:4]), len(set(self.restarted)), self.leading),
@@ -221,13 +221,13 @@ class Restart(unittest.TestCase):
         self.assertIn('stopped at broker 1, with 0 of 1 nodes done: the command failed with exit status 7',
                       run(self.cluster, *self.command, '--broker', '1', status=1))
         self.on_command = lambda node_id: 0
-        self.assertIn('the old process is still running', run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '10', status=1))
+        self.assertIn('the old process is still running', run(self.cluster, 'change', 'continue', 'last', '--node-timeout', '10', status=1))
         self.on_command = lambda node_id: self.cluster.broker(node_id).stop(180) * 0
-        self.assertIn('it has stopped, and has not returned', run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '20', status=1))
+        self.assertIn('it has stopped, and has not returned', run(self.cluster, 'change', 'continue', 'last', '--node-timeout', '20', status=1))
         self.on_command = self.restart_node
-        run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '300')
+        run(self.cluster, 'change', 'continue', 'last', '--node-timeout', '300')
         self.assertEqual((self.restarted, self.assignments()), ([1], before))
-        self.assertIn('has ended', run(self.cluster, 'change', 'resume', 'last', status=1))
+        self.assertIn('has ended', run(self.cluster, 'change', 'continue', 'last', status=1))
 
     @pytest.mark.long
     @pytest.mark.maintenance
@@ -243,7 +243,7 @@ class Restart(unittest.TestCase):
         self.assertEqual(self.console.wait(300), 1)
         self.assertRegex(self.console.stdout.read(), 'interrupted while the command was running.*\n.*broker 1 is still evacuated')
         self.on_command = lambda node_id: self.cluster.broker(node_id).start(wait=False) and 0
-        run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '60')
+        run(self.cluster, 'change', 'continue', 'last', '--node-timeout', '60')
         self.assertEqual(self.assignments(), before)
 
     @pytest.mark.long
@@ -265,7 +265,7 @@ class Restart(unittest.TestCase):
         self.spawn('cluster', 'restart', '--rack', 'b')
         self.read_until('broker 2: restart it now, on 127.0.0.1')
         self.assertIn('another barnabas process', run(self.cluster, *self.command, status=1))
-        self.assertIn('another barnabas process', run(self.cluster, 'change', 'resume', 'last', status=1))
+        self.assertIn('another barnabas process', run(self.cluster, 'change', 'continue', 'last', status=1))
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'running')])
         self.assertNotIn(2, [leader for leader, _ in self.assignments().values()])
         self.cluster.broker(3).stop(180)

@@ -67,8 +67,8 @@ class Connect(unittest.TestCase):
             self.assertEqual(next(csv.DictReader(self.run_command('connector %s --format csv' % line).splitlines()))[key], value)
             self.assertIn(value, self.run_command('connector ' + line))
         self.connect.add('reversed', SOURCE, topic='orders', **{'partition.keys': 'table,database'})
-        self.assertIsNone(self.read_json('connector offsets reversed')[0]['offset'])
-        self.assertIn('connector absent: not found', self.run_command('connector offsets absent', 3))
+        self.assertIsNone(self.read_json('connector list-offsets reversed')[0]['offset'])
+        self.assertIn('connector absent: not found', self.run_command('connector list-offsets absent', 3))
         self.assertEqual(self.connect.changes(), [])
 
     def test_health(self):
@@ -86,10 +86,10 @@ class Connect(unittest.TestCase):
         self.assertEqual(described['config']['connection.url'], 'jdbc:pg://me:[hidden]@db/shop')
         self.assertIn('tried [hidden]', self.run_command('connector list'))
         self.connect.failures = [('/offsets', 500, LEAK)] * 99
-        self.assertIn('HTTP 500', self.run_command('connector offsets archive', 3))
+        self.assertIn('HTTP 500', self.run_command('connector list-offsets archive', 3))
         self.connect.connectors['archive'].config['api.token'] = 'hunter-one\nhunter-five'
         self.connect.failures = [('/offsets', 403, 'x' * 190 + ' hunter-one\nhunter-five')] * 99
-        self.assertIn('HTTP 403', self.run_command('connector offsets archive', 3))
+        self.assertIn('HTTP 403', self.run_command('connector list-offsets archive', 3))
 
     def test_unknown_types_are_hidden(self):
         self.connect.fail('archive', trace=LEAK)
@@ -118,7 +118,7 @@ class Connect(unittest.TestCase):
         self.assertIn('not a list of connectors', self.run_command('connector list', 3))
         self.assertIsNone(self.read_json('topic describe other')[0]['connectors'])
         self.connect.html = 200
-        self.assertIn('HTML instead of JSON', self.read_json('connector plugins', 3)[0]['incomplete'])
+        self.assertIn('HTML instead of JSON', self.read_json('connector list-plugins', 3)[0]['incomplete'])
         self.connect.delay_s = 600
         self.assertIn('no response within', self.run_command('connector list --timeout 1', 3))
         self.assertIn('connectors may be missing: waiting for Connect', self.run_command('topic describe orders --timeout 10'))
@@ -177,7 +177,7 @@ connect.west.bearer.auth.token = hunter
         self.connect.fail('archive')
         for keys, shown in (([], 'archive +sink +FAILED +0/1'), (['7'], 'connector archive +RUNNING -> 1 task FAILED'),
                             (['3'], r'orders .*archive reads'), (['1'], 'archive failed.*' + CAUSE), (['Enter'], r'unlock.phrase=\[hidden\]'),
-                            ([':connector offsets numbers', 'Enter'], '"row":10'), ([':connector plugins', 'Enter'], 'shop.Sign')):
+                            ([':connector list-offsets numbers', 'Enter'], '"row":10'), ([':connector list-plugins', 'Enter'], 'shop.Sign')):
             terminal.keys(*keys)
             terminal.expect(shown)
         self.connect.html = 502
@@ -203,5 +203,5 @@ connect.west.bearer.auth.token = hunter
 
     def test_recording_without_connect(self):
         path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'tagged_format.tape')
-        for line, status in (('topic describe orders', 0), ('connector list', 3), ('connector plugins', 3)):
+        for line, status in (('topic describe orders', 0), ('connector list', 3), ('connector list-plugins', 3)):
             self.run_command('%s --replay %s' % (line, path), status)

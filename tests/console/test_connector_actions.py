@@ -98,7 +98,7 @@ class Actions(unittest.TestCase):
     def test_unknown_outcome(self):
         self.sink()
         self.connect.failures = [('GET /connectors/a$', 409, 'rebalance'), ('/status', 500, 'rebalance'), ('/pause', 500, 'Request timed out')]
-        self.assertNotIn('change resume', self.do('pause a', 3, 'Unknown outcome'))
+        self.assertNotIn('change continue', self.do('pause a', 3, 'Unknown outcome'))
         self.assertEqual(len(self.connect.changes()), 1)
 
     def test_restart(self):

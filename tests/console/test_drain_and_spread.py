@@ -106,7 +106,7 @@ class Reassignment(unittest.TestCase):
         preview, progress = drain.communicate(timeout=60)
         self.assertRegex(preview, r'About \d+ min at the current throttle of 20.0 KiB/s')
         self.assertRegex(progress, r'^barnabas: 0 of \d+ done, 0 B of .*, ETA \d+ min\n')
-        resume = shlex.split(re.search('^To resume: barnabas (.*)', preview, re.MULTILINE)[1])
+        resume = shlex.split(re.search('^To continue: barnabas (.*)', preview, re.MULTILINE)[1])
         subprocess.run([BARNABAS, *resume, '--dry-run'], check=True, stdout=subprocess.DEVNULL)
 
         terminal = Terminal(shlex.join(self.command), 80, 24)

@@ -182,7 +182,7 @@ def broker_evacuated(t):
     t.change('broker', 'evacuate', '2')
     yield
     t.expect_on_screen('2', ' 2 .* evacuated')
-    t.change('broker', 'restore', '2')
+    t.change('broker', 'return-leaders', '2')
 
 
 def commit_beyond_end(t):

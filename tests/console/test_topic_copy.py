@@ -135,7 +135,7 @@ class Copy(RecordsTest):
         self.assertEqual(result['copied'], len(self.read(self.to)))
         self.assertGreater(result['copied'], 0)
         self.barnabas('topic', 'alter-config', self.to, 'max.message.bytes=100000')
-        wait_for('the new limit', lambda: self.start('copy', self.to, '--resume', result['checkpoint']).wait() == 0)
+        wait_for('the new limit', lambda: self.start('copy', self.to, '--continue', result['checkpoint']).wait() == 0)
         self.assert_same_order_for_each_key()
 
     def test_with_leader_crash(self):

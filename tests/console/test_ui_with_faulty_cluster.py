@@ -508,7 +508,7 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_missing_resource_is_reported_in_json(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
-            for args in ('partition', 'elect', 'nosuch:0'), ('group', 'reset', 'nosuch', 'earliest'), ('broker', 'restore', '77'), ('topic', 'alter-config', 'nosuch', 'a=b'):
+            for args in ('partition', 'elect', 'nosuch:0'), ('group', 'reset', 'nosuch', 'earliest'), ('broker', 'return-leaders', '77'), ('topic', 'alter-config', 'nosuch', 'a=b'):
                 done = command(mock, folder, *args, '--format', 'json')
                 response = json.loads(done.stdout)
                 self.assertEqual((done.returncode, done.stderr), (1, 'barnabas: %s\n' % response['message']), args)
@@ -535,15 +535,15 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertIn(evil, shlex.split(line))
 
     def test_a_restore_waits_for_a_controller(self):
-        """`broker restore` retries until its timeout while there is no active controller. A sanitizer build also checks
+        """`broker return-leaders` retries until its timeout while there is no active controller. A sanitizer build also checks
         that the retries leak no memory.
         """
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
                 self.assertEqual(command(mock, folder, 'broker', 'evacuate', '1').returncode, 0)
-            # Run `broker restore` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
+            # Run `broker return-leaders` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
             with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
-                done = command(mock, folder, 'broker', 'restore', '1', '--timeout', '3')
+                done = command(mock, folder, 'broker', 'return-leaders', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)
                 self.assertEqual(done.returncode, 3, done.stderr)
 
@@ -567,7 +567,7 @@ class ConsoleOnAMock(unittest.TestCase):
             done = command(mock, folder, 'broker', 'evacuate', '1')
             self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: not supported by this broker')
             self.assertEqual(done.returncode, 1)
-            done = command(mock, folder, 'broker', 'restore', '1')
+            done = command(mock, folder, 'broker', 'return-leaders', '1')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
     def test_command_fails_when_cluster_is_lost(self):

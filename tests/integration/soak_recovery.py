@@ -81,7 +81,7 @@ class Recovery:
     def check_backups(self):
         """The producers must have stopped."""
         self.features.until('no exposure', lambda: set(BACKED_UP) <= {
-            row['topic'] for row in json.loads(self.run('backup status --format json')) if row['exposure_ms'] == 0})
+            row['topic'] for row in json.loads(self.run('backup describe --format json')) if row['exposure_ms'] == 0})
         for topic in BACKED_UP:
             # The original is read last, because retention and compaction go on removing its records.
             restored = self.restore(topic)

@@ -38,7 +38,7 @@ class TenantOffsets(unittest.TestCase):
         for number in range(80):
             commit(alice, 'alice-%d' % number)
         old.bootstrap = old.broker(1).nodes_address
-        old.until('the status', lambda: 'offsets exceed' in BackupCluster.attempt(old, 'backup status --format json').stdout)
+        old.until('the status', lambda: 'offsets exceed' in BackupCluster.attempt(old, 'backup describe --format json').stdout)
         commit(old.at_coordinator('bob'), 'bob-app')
         old.create_topic('marker', 1)
         old.until('a later description', lambda: 'marker' in BackupCluster.attempt(old, 'backup list').stdout)

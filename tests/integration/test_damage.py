@@ -98,7 +98,7 @@ class DamageTest(unittest.TestCase):
         return done.stdout + done.stderr
 
     def skip(self, *args, status=0):
-        return self.barnabas('partition', 'skip-damage', TOPIC, '0', *args, status=status)
+        return self.barnabas('partition', 'skip-damage', TOPIC + '-0', *args, status=status)
 
     def wait_for_ranges(self, expected):
         def ranges():
@@ -155,7 +155,7 @@ class OneReplica(DamageTest):
             self.assertEqual(conn.set_broker_config('', 'metrics.detail', 'minimal'), 0)
         health = self.barnabas('cluster', 'check', status=2)
         self.assertIn(PARTITION + ' is damaged at offsets 100-109 on broker 1: no replica has an intact copy', health)
-        self.assertIn('barnabas partition skip-damage %s 0 300' % TOPIC, health)
+        self.assertIn('barnabas partition skip-damage %s-0 300' % TOPIC, health)
         metrics = self.endpoints[broker].scrape()
         self.assertEqual(metrics['barnabas_damaged_ranges{state="no_copy"}'], 2)
         self.assertEqual(metrics['barnabas_damaged_range_bytes{topic="%s",state="no_copy",first_offset="100",last_offset="109",partition="0"}' % TOPIC],

@@ -130,7 +130,7 @@ class Disaster(unittest.TestCase):
         later.end(True)
         self.assertGreater(later.producer[0], unfinished.producer[0])
         self.follow_guide(new, 6)
-        self.assertEqual({row['restore']['borrowed_segments'] for row in new.rows('backup status')}, {0})
+        self.assertEqual({row['restore']['borrowed_segments'] for row in new.rows('backup describe')}, {0})
         for key in ('orders', 0), ('plain', 0):
             new.until('the new records', lambda: new.read(*key)[-1].value == 'later-9')
             self.assertEqual(new.read(*key)[:-10], restored[key])

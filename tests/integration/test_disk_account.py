@@ -238,7 +238,7 @@ def test_a_running_restore_waits_if_its_space_is_taken(start, role):
         cluster.leave_free(node_id, 18)
         cluster.until('the restore waits', lambda: cluster.disk(node_id)['waiting_bytes'] > 0)
         if role == 'leader':
-            cluster.until('the reason', lambda: 'waiting for disk space' in str(cluster.rows('backup status')))
+            cluster.until('the reason', lambda: 'waiting for disk space' in str(cluster.rows('backup describe')))
         else:
             cluster.write('copy', 1)  # The restore has ended without the follower.
             time.sleep(12)  # The follower tries again twice.

@@ -39,7 +39,7 @@ class Purge(unittest.TestCase):
         self.assertIn(self.store, self.search())
         c.broker(3).stop()
         c.run('topic delete orders --confirm orders')
-        self.assertRegex(c.run('topic purge orders --confirm orders --timeout 4', 1), 'not confirmed.*broker 3 is down.* 0 done(?!(?s:.*)To resume)(?s:.*)waiting: ')
+        self.assertRegex(c.run('topic purge orders --confirm orders --timeout 4', 1), 'not confirmed.*broker 3 is down.* 0 done(?!(?s:.*)To continue)(?s:.*)waiting: ')
         self.assertIn('broker 3 is down', c.rows('topic list-deleted')[0]['purge'])
         self.assertIn(str(c.broker(3).data), self.search())
         c.broker(3).start()

@@ -48,7 +48,7 @@ class UserBlock(unittest.TestCase):
         output = self.console(line, None)
         for _ in range(12):
             if 'have not confirmed' in output:
-                output = self.console('change resume last', None)
+                output = self.console('change continue last', None)
         return output
 
     def log_in(self, node, user):
@@ -103,4 +103,4 @@ class UserBlock(unittest.TestCase):
         wait_for('the reports', lambda: self.console('user list-blocked', 1).count('has not confirmed') == 1)
         self.log_in(nodes[0], 'eve')
         nodes[3].start()
-        self.assertIn('not blocked on any node', self.confirmed('change resume last'))
+        self.assertIn('not blocked on any node', self.confirmed('change continue last'))

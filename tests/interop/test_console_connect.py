@@ -154,7 +154,7 @@ class Console(unittest.TestCase):
 
     def test_every_action_from_the_shell(self):
         self.produce(3)
-        self.assertIn(SINK, self.shell('connector plugins'))
+        self.assertIn(SINK, self.shell('connector list-plugins'))
         create = 'connector create NAME connector.class=%s topics=NAME' % SINK
         self.assertIn('Not a number', self.shell(create + ' tasks.max=x', 1))
         running, failed = ['RUNNING', 'RUNNING'], ['RUNNING', 'FAILED']
@@ -177,7 +177,7 @@ class Console(unittest.TestCase):
         self.api.await_states(self.name, 'STOPPED')
         self.api.call('PATCH', self.path + '/offsets', {'offsets': [{'partition': {'id': 2**53 + 1}, 'offset': offset}]})
         before = str(self.api.get(self.path + '/offsets'))
-        self.assertIn(str(2**63 - 1), self.shell('connector offsets NAME'))
+        self.assertIn(str(2**63 - 1), self.shell('connector list-offsets NAME'))
         self.shell('connector reset-offsets NAME')
         self.shell('change undo last')
         self.assertEqual(str(self.api.get(self.path + '/offsets')), before)

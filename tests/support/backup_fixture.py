@@ -50,11 +50,11 @@ class BackupCluster(Cluster):
         return json.loads(self.attempt(line + ' --format json').stdout or '[]')
 
     def status(self, topic):
-        return next((row for row in self.rows('backup status') if row['topic'] == topic), {})
+        return next((row for row in self.rows('backup describe') if row['topic'] == topic), {})
 
     def wait_backed_up(self, *topics):
         self.until('no exposure of %s' % (topics,), lambda: set(topics) <= {
-            row['topic'] for row in self.rows('backup status') if row['exposure_ms'] == 0 and 'lower_bounds' not in row})
+            row['topic'] for row in self.rows('backup describe') if row['exposure_ms'] == 0 and 'lower_bounds' not in row})
 
     def wait_for_checkpoint(self):
         """Waits until a checkpoint has the current offsets. A round that begins eight intervals after the last one writes it."""

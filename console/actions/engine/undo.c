@@ -165,7 +165,7 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
     } else if (!undo && entry->is_procedure) {
-        err_set(text, "run this command in a shell: barnabas change resume %s", entry->id);
+        err_set(text, "run this command in a shell: barnabas change continue %s", entry->id);
     } else if (!undo && (ops == NULL || ops->resume == NULL)) {
         err_set(text,
                 "action %s was a single request and cannot be resumed; check its result and rerun "

@@ -37,7 +37,7 @@ static void describe_interrupted(const struct journal_entry *entry, struct model
                                       progress[0] == '\0' ? "" : " at ", progress);
     draft->interrupted_advice = arena_printf(
         &draft->arena, "%s %s; to dismiss it: barnabas change forget %s",
-        can_resume ? "to continue: barnabas change resume" : "check it: barnabas change describe",
+        can_resume ? "to continue: barnabas change continue" : "check it: barnabas change describe",
         entry->id, entry->id);
 }
 

@@ -415,8 +415,9 @@ static enum batch_step follow_restore(struct action *a, const struct model *m, c
             backup_find_restore(m, row->detail)->has_omission &&
             !ARRAY_ANY(known, a->plan.omissions, a->plan.omission_count,
                        strcmp(known->name, row->detail) == 0)) {
-            action_leave_out(&a->plan, row->detail, -1,
-                             "some records or group offsets; `barnabas backup status` lists them");
+            action_leave_out(
+                &a->plan, row->detail, -1,
+                "some records or group offsets; `barnabas backup describe` lists them");
         }
     }
     return step;
@@ -424,7 +425,7 @@ static enum batch_step follow_restore(struct action *a, const struct model *m, c
 
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "%s: %s. See `barnabas backup status`.",
+    text_add(headline, "%s: %s. See `barnabas backup describe`.",
              a->plan.needs_verification ? "Done" : "Started", a->plan.title);
 }
 

@@ -184,7 +184,7 @@ static enum batch_step follow_purge(struct action *a, const struct model *m, cha
         m->taken_ms - MAX(a->copied_ms, a->response_ms) > ACTION_VERIFY_TIMEOUT_MS) {
         text_add(why,
                  "%s still has its points, and gives them up once its backup works; see `barnabas "
-                 "backup status`",
+                 "backup describe`",
                  TEXT_SAFE(waiting->topic));
         return BATCH_STEP_STOP;
     }

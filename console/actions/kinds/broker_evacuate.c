@@ -171,10 +171,11 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline,
-             "Evacuated: %d partition%s. When broker %d is back, run: barnabas broker restore %d",
-             action_progress(a).done, text_plural(action_progress(a).done), (int)a->spec.broker,
-             (int)a->spec.broker);
+    text_add(
+        headline,
+        "Evacuated: %d partition%s. When broker %d is back, run: barnabas broker return-leaders %d",
+        action_progress(a).done, text_plural(action_progress(a).done), (int)a->spec.broker,
+        (int)a->spec.broker);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

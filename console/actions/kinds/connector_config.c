@@ -155,7 +155,7 @@ static void validate(struct action_query *q)
     const char *plugin = JSON_TEXT(c->wanted, "connector.class");
     if (plugin == NULL || plugin[0] == '\0') {
         err_set(&q->error,
-                "connector.class is not set; `barnabas connector plugins` lists the classes");
+                "connector.class is not set; `barnabas connector list-plugins` lists the classes");
         return;
     }
     action_rest_query(
@@ -175,7 +175,7 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
 {
     if (c->error != NULL && strstr(c->error, ", available connectors") != NULL) {
         return CONNECTOR_REFUSE(plan, "The worker has no such connector.class; `barnabas connector "
-                                      "plugins` lists the classes.");
+                                      "list-plugins` lists the classes.");
     }
     if (c->error != NULL) {
         return CONNECTOR_REFUSE(plan, "The worker cannot validate the config: %s",
@@ -353,13 +353,11 @@ static enum err undo_delete(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-ACTION_KIND(action_connector_create) = {CONNECTOR_OPS("create"), .parse = parse,
-                                                   .query = query, .plan = plan_create,
-                                                   .undo = undo_create};
+ACTION_KIND(action_connector_create) = {CONNECTOR_OPS("create"), .parse = parse, .query = query,
+                                        .plan = plan_create, .undo = undo_create};
 
-ACTION_KIND(action_connector_config) = {CONNECTOR_OPS("config"), .parse = parse,
-                                                   .query = query, .plan = plan_alter,
-                                                   .undo = connector_undo};
+ACTION_KIND(action_connector_config) = {CONNECTOR_OPS("config"), .parse = parse, .query = query,
+                                        .plan = plan_alter, .undo = connector_undo};
 
-ACTION_KIND(action_connector_delete) = {
-    CONNECTOR_OPS("delete"), .query = connector_query, .plan = plan_delete, .undo = undo_delete};
+ACTION_KIND(action_connector_delete) = {CONNECTOR_OPS("delete"), .query = connector_query,
+                                        .plan = plan_delete, .undo = undo_delete};

@@ -362,7 +362,8 @@ enum err partition_replay_begin(struct action_spec *spec, UNUSED struct err_text
 {
     if (!spec->undo && spec->entry->has_healing &&
         spec->entry->healing.operation == HEALING_START) {
-        /* To resume an intent is to repeat its command, which attaches to the controller's work. */
+        /* To continue an intent is to repeat its command, which attaches to the controller's work.
+         */
         return ERR_NONE;
     }
     action_spec_set_kind(spec, &replay);

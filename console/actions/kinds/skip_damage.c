@@ -10,26 +10,49 @@
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
 
-/* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */
+struct skip_args {
+    int64_t offset; /* In the damaged range, or MODEL_NONE if there is only one range. */
+    const char *possible_topic; /* The first argument if the arguments fit both forms, or NULL. */
+};
+
+/* Release 0.10.0 took the topic and the partition as two arguments, which still works. */
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    int64_t partition = 0;
-    int64_t *offset = spec->data;
-    *offset = MODEL_NONE;
-    if (!str_parse_unsigned(spec->args[1], INT32_MAX, &partition)) {
-        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected a partition number", spec->args[1]);
+    struct skip_args *args = spec->data;
+    args->offset = MODEL_NONE;
+    int used = 1;
+    enum err e = action_spec_set_partition(spec, spec->args[0], text);
+    if (spec->arg_count == 3 || (spec->arg_count == 2 && e != ERR_NONE)) {
+        RETURN_IF_ERROR(action_spec_set_topic(spec, spec->args[0], text));
+        e = action_parse_number(spec->args[used++], "a partition number", 0, INT32_MAX,
+                                &spec->partition, text);
+    } else if (spec->arg_count == 2) {
+        args->possible_topic = arena_strdup(&spec->arena, spec->args[0]);
     }
-    if (spec->arg_count > 2 && !str_parse_unsigned(spec->args[2], INT64_MAX, offset)) {
+    if (spec->arg_count > used && !str_parse_unsigned(spec->args[used], INT64_MAX, &args->offset)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
-                        spec->args[2]);
+                        spec->args[used]);
     }
-    spec->partition = (int32_t)partition;
-    return action_spec_set_topic(spec, spec->args[0], text);
+    return e;
+}
+
+/* "logs-1 0" has both forms. It keeps its former meaning if topic logs-1 has a partition 0. */
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    struct skip_args *args = spec->data;
+    const struct model_topic *t =
+        args->possible_topic != NULL ? model_find_topic(m, args->possible_topic) : NULL;
+    if (t == NULL || args->offset >= t->partition_count) {
+        return ERR_NONE;
+    }
+    spec->partition = (int32_t)args->offset;
+    args->offset = MODEL_NONE;
+    return action_spec_set_topic(spec, t->name, text);
 }
 
 static bool is_requested(const struct action_spec *spec, const struct damaged_range *r)
 {
-    int64_t offset = *(const int64_t *)spec->data;
+    int64_t offset = ((const struct skip_args *)spec->data)->offset;
     return r->partition == spec->partition && strcmp(r->topic, spec->topic) == 0 &&
            (offset == MODEL_NONE || offset == r->first_offset ||
             (offset > r->first_offset && offset < r->next_offset));
@@ -75,8 +98,8 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
                                "move the consumers past it, or delete all records up to its end.");
     } else if (best == NULL) {
         text_add(plan->notice, "Cannot skip: no running replica reports damage %s.%s",
-                 *(const int64_t *)spec->data == MODEL_NONE ? "in this partition"
-                                                            : "at this offset",
+                 ((const struct skip_args *)spec->data)->offset == MODEL_NONE ? "in this partition"
+                                                                              : "at this offset",
                  damage_count_unlisted(m) > 0
                      ? " Some brokers have more ranges than they list; skip listed ones first."
                      : " \"barnabas partition list-damage\" shows the ranges.");
@@ -326,8 +349,9 @@ static const char *advise(enum kafka_error code)
 
 ACTION_KIND(action_skip_damage) = {
     .name = "skip-damage",
-    .data_size = sizeof(int64_t),
+    .data_size = sizeof(struct skip_args),
     .parse = parse,
+    .resolve = resolve,
     .needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
     .plan = plan_skip,
     .send = send_request,

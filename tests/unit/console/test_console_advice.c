@@ -149,7 +149,7 @@ static void test_interrupted_drain(void **state)
     journal_free(journal);
     journal = journal_new();
     assert_true(health_says(
-        TEXT_FORMAT("at 10 of 12 partitions; to continue: barnabas change resume %s;", id)));
+        TEXT_FORMAT("at 10 of 12 partitions; to continue: barnabas change continue %s;", id)));
 
     start(&action_evacuate, "4");
     run_until_done(cluster.count);

@@ -122,7 +122,7 @@ static void test_health(void **state)
         {{.reports = {{1, DAMAGE_NO_COPY, 10, 20}, {3, DAMAGE_NO_COPY, 10, 20}}},
          MODEL_HEALTH_CRITICAL,
          "orders-0 is damaged at offsets 10-19 on brokers 1, 3: no replica has an intact copy",
-         "barnabas partition skip-damage orders 0 10"},
+         "barnabas partition skip-damage orders-0 10"},
         {{.reports = {{1, DAMAGE_NO_COPY, 10, 20}}, .topic = "__remote_log_metadata"},
          MODEL_HEALTH_CRITICAL,
          "no replica has an intact copy",

@@ -183,7 +183,7 @@ static void test_all_batches_complete(void **state)
     assert_int_equal(action.result, ACTION_DONE);
     assert_true(panel_contains(
         &action,
-        "Evacuated: 60 partitions. When broker 1 is back, run: barnabas broker restore 1"));
+        "Evacuated: 60 partitions. When broker 1 is back, run: barnabas broker return-leaders 1"));
     assert_true(panel_contains(&action, "broker 1 leads 0 partitions"));
 }
 

@@ -343,7 +343,7 @@ static void test_list_and_describe_commands_open_their_views(void **state)
         enum view_id view;
     } cases[] = {{":topic list\n", VIEW_TOPICS},
                  {":topic describe-config orders\n", VIEW_CONFIGS},
-                 {":broker describe 1\n", VIEW_PARTITIONS},
+                 {":broker list-partitions 1\n", VIEW_PARTITIONS},
                  {":quorum describe\n", VIEW_QUORUM},
                  {":group describe audit\n", VIEW_GROUP},
                  {":topic consume orders --from=2h --key 7\n", VIEW_MESSAGES}};
@@ -460,9 +460,9 @@ static void test_prompt_key_closes_preview(void **state)
     ui_show(&ui, model);
     keys("4ge");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    keys(":broker restore 2");
+    keys(":broker return-leaders 2");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_string_equal(ui.prompt.text, "broker restore 2");
+    assert_string_equal(ui.prompt.text, "broker return-leaders 2");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("e/eye");
     assert_int_equal(ui.action.state, ACTION_CLOSED);

@@ -80,7 +80,7 @@ static void test_errors_name_the_option(void **state)
         {"list topics", "unknown command list; did you mean \"topic list\"?"},
         {"reset-offset g 0", "unknown command reset-offset; did you mean \"group reset\"?"},
         {"reassign t-0 1", "unknown command reassign; did you mean \"partition reassign\"?"},
-        {"balance bytes", "unknown command balance; did you mean \"cluster balance-bytes\"?"},
+        {"balance leaders", "unknown command balance; did you mean \"cluster balance-leaders\"?"},
         {"--check", "unknown option --check; did you mean the command \"cluster check\"?"},
         {"--timeout-seconds 1", "unknown option --timeout-seconds; did you mean --timeout?"},
         {"partiton", "unknown command partiton; did you mean \"partition list\"?"},

@@ -432,7 +432,7 @@ static void test_interrupted_change_is_offered(void **state)
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_true(shows("postponed; use :change resume|undo|forget 20261123"));
+    assert_true(shows("postponed; use :change continue|undo|forget 20261123"));
     offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
@@ -441,7 +441,7 @@ static void test_interrupted_change_is_offered(void **state)
     free(dump());
     keys("r");
     assert_true(shows("20261123-065131-00 is not in the journal"));
-    keys(":broker restore 2\n");
+    keys(":broker return-leaders 2\n");
     assert_string_equal(ui.action.plan.title, "Restore an even share of leaders to broker 2");
     keys("n");
     journal_free(ui.journal);
@@ -459,7 +459,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
                                         "2gE",
                                         "4gj:partition reassign 1,3\n",
                                         ":change undo last\n",
-                                        ":change resume x\n",
+                                        ":change continue x\n",
                                         ":broker evacuate 1\n",
                                         "1e",
                                         "3e",
