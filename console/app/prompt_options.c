@@ -18,7 +18,9 @@ void prompt_options_what_if(struct ui *ui, const struct command_call *call)
 {
     struct options o;
     struct err_text why;
-    if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
+    if (call->count == 0) {
+        prompt_commands_what_if(ui, NULL, NULL);
+    } else if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
         prompt_commands_what_if(ui, o.rack, o.brokers);
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));

@@ -73,6 +73,11 @@ bool command_is_action(const struct command *c)
     return c->action != NULL;
 }
 
+const struct view_ops *command_view(const struct command *c)
+{
+    return c->view != NULL ? c->view : c->prompt_view;
+}
+
 bool command_is_available(const struct command *c, enum command_where where)
 {
     return command_is_action(c) || c->view != NULL ||

@@ -44,7 +44,8 @@ struct command {
     const struct view_ops *view;
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
-    bool opens_console; /* In the shell, it starts the interactive console. */
+    const struct view_ops *prompt_view; /* The view that `prompt` opens, if `view` is NULL. */
+    bool opens_console;                 /* In the shell, it starts the interactive console. */
 
     /* The long options that it accepts, separated by spaces, besides the general ones. An action
      * also accepts --dry-run and --confirm, and a view --replay. */
@@ -103,6 +104,8 @@ const struct command_noun *command_noun_named(const struct grammar *g, const cha
 struct command command_form(const struct command *c, const char *const words[], int count);
 bool command_is_available(const struct command *c, enum command_where where);
 bool command_is_action(const struct command *c);
+/* Returns the view that the command opens at the prompt, or NULL. */
+const struct view_ops *command_view(const struct command *c);
 /* Returns the command's verb if its noun is `noun`, otherwise NULL. */
 const char *command_verb(const struct command *c, const char *noun);
 /* Returns true if `word` is in `list`, which is separated by spaces and may be NULL. */

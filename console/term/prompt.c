@@ -101,12 +101,32 @@ static bool insert_char(struct prompt *p, int key)
            replace(p, p->cursor, p->cursor, bytes);
 }
 
-void prompt_offer(struct prompt_choices *choices, const char *item)
+bool prompt_admit(struct prompt_choices *choices, int rank)
 {
     choices->truncated = choices->count == PROMPT_MAX_CHOICES;
-    if (!choices->truncated) {
-        choices->items[choices->count++] = arena_strdup(&choices->arena, item);
+    return !choices->truncated || rank < choices->items[choices->count - 1].rank;
+}
+
+void prompt_offer(struct prompt_choices *choices, struct prompt_choice item)
+{
+    size_t kept_bytes = choices->is_search ? 0 : strlen(choices->input) - strlen(choices->word);
+    if (kept_bytes + strlen(item.text) > PROMPT_MAX_BYTES || !prompt_admit(choices, item.rank)) {
+        return;
     }
+    choices->count = MIN(choices->count + 1, PROMPT_MAX_CHOICES);
+    int at = choices->count - 1;
+    for (; at > 0 && choices->items[at - 1].rank > item.rank; at--) {
+        choices->items[at] = choices->items[at - 1];
+    }
+    item.text = arena_strdup(&choices->arena, item.text);
+    item.name = arena_strdup(&choices->arena, item.name);
+    item.help = arena_strdup(&choices->arena, item.help);
+    choices->items[at] = item;
+}
+
+int prompt_selected(const struct prompt *p)
+{
+    return p->choice < 0 && p->choices.has_default && p->choices.count > 0 ? 0 : p->choice;
 }
 
 void prompt_refresh_choices(struct prompt *p)
@@ -119,19 +139,40 @@ void prompt_refresh_choices(struct prompt *p)
     memset(&p->choices, 0, sizeof p->choices);
     memcpy(p->choices.line, p->text, start);
     memcpy(p->choices.word, p->text + start, p->cursor - start);
+    memcpy(p->choices.input, p->text, sizeof p->text);
     if (p->completer != NULL) {
         p->completer(p->completer_ctx, &p->choices);
     }
 }
 
-/* Cycles forwards or backwards through the completions and back to the typed word. */
-static bool complete(struct prompt *p, int step)
+/* Puts a choice into the input. Index -1 restores what was typed. */
+static void select_choice(struct prompt *p, int index)
 {
     const struct prompt_choices *c = &p->choices;
-    int next = p->choice < 0 && step < 0 ? c->count - 1 : p->choice + step;
-    p->choice = next < c->count ? next : -1;
-    return c->count > 0 &&
-           replace(p, strlen(c->line), p->cursor, p->choice < 0 ? c->word : c->items[p->choice]);
+    ASSERT(index >= -1 && index < c->count);
+    p->choice = index;
+    if (c->is_search) {
+        set_text(p, index < 0 ? c->input : c->items[index].text);
+    } else {
+        replace(p, strlen(c->line), p->cursor, index < 0 ? c->word : c->items[index].text);
+    }
+}
+
+/* Tab cycles through the choices and back to the typed text. The arrows treat the history as lying
+ * above that text, and the choices below it. Returns false if the key selects nothing. */
+static bool move_selection(struct prompt *p, int key)
+{
+    int last = p->choices.count - 1;
+    if (key == KEY_CODE_TAB) {
+        select_choice(p, p->choice == last ? -1 : p->choice + 1);
+    } else if (key == KEY_CODE_BACKTAB || (key == KEY_CODE_UP && p->choice >= 0)) {
+        select_choice(p, p->choice < 0 ? last : p->choice - 1);
+    } else if (key == KEY_CODE_DOWN && (p->recalled < 0 || p->choice >= 0)) {
+        select_choice(p, MIN(prompt_selected(p) + 1, last));
+    } else {
+        return false;
+    }
+    return true;
 }
 
 /* Moves the input to the front of the history, dropping its earlier copy or the oldest line. */
@@ -224,9 +265,13 @@ enum prompt_event prompt_key(struct prompt *p, int key)
     ASSERT(p->open);
     bool empty = p->text[0] == '\0';
     bool erases = key == KEY_CODE_BACKSPACE || key == KEY_CTRL('h');
-    if (key == KEY_CODE_TAB || key == KEY_CODE_BACKTAB) {
+    if (p->choices.count > 0 && move_selection(p, key)) {
         p->last_key = key;
-        return complete(p, key == KEY_CODE_TAB ? 1 : -1) ? PROMPT_EDITED : PROMPT_IGNORED;
+        return PROMPT_EDITED;
+    }
+    if (key == KEY_CODE_ENTER && prompt_selected(p) >= 0) {
+        select_choice(p, prompt_selected(p));
+        key = p->choices.items[p->choice].is_final ? KEY_CODE_ENTER : ' ';
     }
     if (key == KEY_CODE_ESCAPE || key == KEY_CTRL('c') || (erases && empty)) {
         p->open = false;

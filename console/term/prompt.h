@@ -4,13 +4,26 @@
 
 #include "common/base/prelude.h"
 
-enum { PROMPT_MAX_BYTES = 512, PROMPT_HISTORY_LINES = 50, PROMPT_MAX_CHOICES = 64 };
+enum { PROMPT_MAX_BYTES = 512, PROMPT_HISTORY_LINES = 50, PROMPT_MAX_CHOICES = 100 };
 
-/* The completions of one word. */
+/* A row of the list above the prompt. The strings need not be printable. */
+struct prompt_choice {
+    const char *text; /* Replaces the word, or the whole input of a search. */
+    const char *kind; /* Static. */
+    const char *name;
+    const char *help;
+    int rank;      /* Lower ranks come first; equal ones stay in the order of their offers. */
+    bool is_final; /* Enter accepts the line. Otherwise it inserts the text and a space. */
+};
+
+/* The completions of one word, or the results of a search for the whole input. */
 struct prompt_choices {
     char line[PROMPT_MAX_BYTES + 1]; /* The input before the word. */
     char word[PROMPT_MAX_BYTES + 1]; /* The part of the word that the user has typed. */
-    const char *items[PROMPT_MAX_CHOICES];
+    char input[PROMPT_MAX_BYTES + 1];
+    bool is_search;
+    bool has_default; /* Enter takes the first item unless another is selected. */
+    struct prompt_choice items[PROMPT_MAX_CHOICES];
     int count;
     bool truncated; /* More than PROMPT_MAX_CHOICES candidates matched. */
     struct arena arena;
@@ -30,7 +43,7 @@ struct prompt {
     prompt_completer *completer;
     const void *completer_ctx;
     struct prompt_choices choices; /* The completions of the word before the cursor. */
-    int choice;                    /* Index of the completion that Tab inserted, or -1. */
+    int choice;                    /* Index of the completion that Tab or Down inserted, or -1. */
     /* Accepted lines, newest first. Each starts with its prompt character. */
     char *history[PROMPT_HISTORY_LINES];
     int recalled;                     /* Index of the history line shown, or -1. */
@@ -54,5 +67,9 @@ void prompt_forget(struct prompt *p);
 /* Lists the completions again after the completer's data has changed. Does nothing while the user
  * is cycling through them. */
 void prompt_refresh_choices(struct prompt *p);
-/* Adds a copy of a completion, which must be printable. */
-void prompt_offer(struct prompt_choices *choices, const char *item);
+/* Returns false, and notes the truncation, if the list is full of choices that are no worse. */
+bool prompt_admit(struct prompt_choices *choices, int rank);
+/* Adds a copy of a choice, unless it is not admitted or would not fit in the input. */
+void prompt_offer(struct prompt_choices *choices, struct prompt_choice item);
+/* Returns the index of the choice that Enter takes, or -1. */
+int prompt_selected(const struct prompt *p);

@@ -85,7 +85,9 @@ void command_split(const char *text, struct command_words *out)
 {
     *out = (struct command_words){.words = {"", ""}};
     snprintf(out->copy, sizeof out->copy, "%s", text);
-    for (char *w = out->copy + strspn(out->copy, " "); *w != '\0'; w = cut_word(w)) {
+    /* Advice is written for a shell. */
+    char *start = out->copy + (starts_with(text, "barnabas ") ? strlen("barnabas ") : 0);
+    for (char *w = start + strspn(start, " "); *w != '\0'; w = cut_word(w)) {
         if (out->count == COMMANDS_MAX_WORDS) {
             out->is_truncated = true;
             return;
@@ -161,8 +163,6 @@ void command_run(struct ui *ui, const char *text)
     struct err_text why;
     enum view_id id;
     bool ran = true;
-    /* Advice is written for a shell. */
-    text += starts_with(text, "barnabas ") ? strlen("barnabas ") : 0;
     command_split(text, &w);
     if (w.count == 0) {
         return;
@@ -173,6 +173,11 @@ void command_run(struct ui *ui, const char *text)
         open_filtered(ui, id, text_from(text, &w, 1));
     } else if (is_command) {
         call.text = text_from(text, &w, name_words);
+        LOCAL_ARENA(arena);
+        const char *selected = command_target_selected(&arena, call.command, ui_view(ui));
+        if (call.count == 0 && selected != NULL && command_view(call.command) != NULL) {
+            call = (struct command_call){call.command, &selected, 1, selected};
+        }
         ran = run_call(ui, &call, w.is_truncated, &why);
     } else {
         ran = open_or_explain(ui, &w, &why);

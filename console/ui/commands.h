@@ -37,6 +37,8 @@ void prompt_commands_mute(struct ui *ui, const struct command_call *call);
 void prompt_commands_unmute(struct ui *ui, const struct command_call *call);
 void prompt_commands_play_back(struct ui *ui, const struct command_call *call);
 void prompt_commands_export(struct ui *ui, const struct command_call *call);
+/* Opens the command's `prompt_view` for the selected row, or for the partition that it names. */
+void prompt_commands_open_row(struct ui *ui, const struct command_call *call);
 void prompt_commands_show_urp(struct ui *ui, const struct command_call *call);
 void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call);
 void prompt_commands_sort(struct ui *ui, const struct command_call *call);
@@ -63,6 +65,7 @@ void record_commands_open_query(struct ui *ui, struct query *query);
 
 /* The command table points at these. They report errors on the message line. */
 void record_commands_tail(struct ui *ui, const struct command_call *call);
+void record_commands_show_schema(struct ui *ui, const struct command_call *call);
 void record_commands_seek(struct ui *ui, const struct command_call *call);
 void record_commands_search(struct ui *ui, const struct command_call *call);
 void record_commands_produce(struct ui *ui, const struct command_call *call);

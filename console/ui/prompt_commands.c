@@ -78,6 +78,25 @@ void prompt_commands_export(struct ui *ui, const struct command_call *call)
     snprintf(ui->write_to, sizeof ui->write_to, "%s", call->text);
 }
 
+void prompt_commands_open_row(struct ui *ui, const struct command_call *call)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    const struct command *c = call->command;
+    const struct view *v = ui_view(ui);
+    const struct row *row = v->table.selection_lost ? NULL : table_selected(&v->table);
+    struct view_target to = VIEW_TARGET(view_id_of(c->prompt_view), .topic = topic);
+    if (call->count > 0 && !record_commands_resolve_name(ui, call->text, topic, &to.partition)) {
+        return;
+    }
+    if (call->count > 0
+            ? to.partition != ANY_PARTITION
+            : row != NULL && view_open_row(v, row, &to) && view_ops_of(to.id) == c->prompt_view) {
+        view_stack_open_target(ui, &to);
+    } else {
+        UI_INFORM(ui, "select a row first, to %s", c->help);
+    }
+}
+
 void prompt_commands_show_urp(struct ui *ui, UNUSED const struct command_call *call)
 {
     view_stack_push(ui, &VIEW_TARGET(VIEW_PARTITIONS, .reason = MODEL_REASON_OUT_OF_SYNC));
@@ -85,7 +104,11 @@ void prompt_commands_show_urp(struct ui *ui, UNUSED const struct command_call *c
 
 void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
 {
-    view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .rack = rack, .nodes = nodes));
+    if (rack == NULL && nodes == NULL) {
+        view_stack_open_what_if(ui);
+    } else {
+        view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .rack = rack, .nodes = nodes));
+    }
 }
 
 void prompt_commands_toggle_internal(struct ui *ui, UNUSED const struct command_call *call)

@@ -1,13 +1,146 @@
-/* Connects the prompt to command_completion.h, and adds what depends on the screen: the names of
- * views, and the arguments of a command whose target is the selected row. */
+/* Lists the choices of the `:` prompt. Until the input names a command, they are the commands and
+ * objects that match it. After that, they are the candidates for the command's next argument.
+ *
+ * A key press reads each name once, and copies only those that enter the list. */
 
 #include "console/model/command_completion.h"
+#include "console/model/connect.h"
+#include "console/model/name_match.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/command_target.h"
+
+/* Equally good matches are listed in this order. */
+enum kind {
+    KIND_VIEW,
+    KIND_ACTION,
+    KIND_COMMAND,
+    KIND_TOPIC,
+    KIND_GROUP,
+    KIND_BROKER,
+    KIND_CONNECTOR,
+    KIND_SHELL,
+    KIND_COUNT
+};
+static const char *const kind_names[KIND_COUNT] = {"view",  "action", "command",   "topic",
+                                                   "group", "broker", "connector", "shell"};
 
 struct context {
     const struct ui *ui;
     struct prompt_choices *choices;
+    struct name_query query;
+    const char *selected; /* The argument that the selected row supplies, or NULL. */
+    bool is_final;        /* The command needs no argument after this one. */
 };
+
+/* A word says more about a short help text than about a long one. */
+static int rank_of(enum name_match match, enum kind kind, const char *help)
+{
+    int length = match == NAME_MATCH_HELP ? (int)strnlen(help, TEXT_MAX - 1) : 0;
+    return ((int)match * KIND_COUNT + (int)kind) * TEXT_MAX + length;
+}
+
+static enum kind kind_of(const struct command *c)
+{
+    return !command_is_available(c, COMMAND_AT_PROMPT)           ? KIND_SHELL
+           : command_is_action(c) || c->access == COMMAND_WRITES ? KIND_ACTION
+           : command_view(c) != NULL                             ? KIND_VIEW
+                                                                 : KIND_COMMAND;
+}
+
+/* Enter opens a view, or explains a shell command. It only fills in any other command. */
+static void offer_command(const struct context *x, const struct command *c)
+{
+    const char *name = c->name;
+    enum name_match match = name_match_rank(&x->query, name, c->help);
+    enum kind kind = kind_of(c);
+    for (const struct command_alias *a = x->ui->grammar->aliases; a->name != NULL; a++) {
+        enum name_match other = str_equal(a->command, c->name)
+                                    ? name_match_rank(&x->query, a->name, c->help)
+                                    : NAME_MATCH_NONE;
+        if (other < match || (other == match && name == c->name && kind == KIND_VIEW)) {
+            name = a->name;
+            match = other;
+        }
+    }
+    if (match == NAME_MATCH_NONE) {
+        return;
+    }
+    LOCAL_ARENA(arena);
+    struct err_text usage;
+    int count = command_target_selected(&arena, c, ui_view(x->ui)) != NULL;
+    bool opens = kind == KIND_VIEW && command_check_count(c, count, &usage);
+    /* The views with a short form are the common ones, so they lead the list of all views. */
+    int rank = x->query.count == 0 ? name == c->name : rank_of(match, kind, c->help);
+    prompt_offer(x->choices, (struct prompt_choice){name, kind_names[kind], name, c->help, rank,
+                                                    opens || kind == KIND_SHELL});
+}
+
+/* "topic orders" and "orders topic" match a topic as well as "orders" does. */
+static enum name_match match_object(const struct context *x, enum kind kind, const char *name)
+{
+    struct name_query q = x->query;
+    if (name == NULL || name[0] == '\0' || strnlen(name, PROMPT_MAX_BYTES) == PROMPT_MAX_BYTES) {
+        return NAME_MATCH_NONE;
+    }
+    for (int i = 0; i < 2 && q.count == 2; i++) {
+        if (strcasecmp(q.words[i], kind_names[kind]) == 0) {
+            q = (struct name_query){q.words[1 - i], {q.words[1 - i]}, 1};
+        }
+    }
+    return name_match_rank(&q, name, q.count > 1 ? kind_names[kind] : "");
+}
+
+static void offer_object(const struct context *x, enum kind kind, const char *name,
+                         const char *help, enum name_match match)
+{
+    int rank = rank_of(match, kind, "");
+    if (match != NAME_MATCH_NONE && prompt_admit(x->choices, rank)) {
+        LOCAL_ARENA(arena);
+        const char *text =
+            arena_printf(&arena, "%s describe %s", kind_names[kind], command_quote(&arena, name));
+        prompt_offer(x->choices,
+                     (struct prompt_choice){text, kind_names[kind], name, help, rank, true});
+    }
+}
+
+static void offer_objects(const struct context *x, const struct model *m)
+{
+    FOR_EACH(t, m->topics, m->topic_count) {
+        offer_object(x, KIND_TOPIC, t->name, "show its partitions",
+                     match_object(x, KIND_TOPIC, t->name));
+    }
+    FOR_EACH(g, m->groups, m->group_count) {
+        offer_object(x, KIND_GROUP, g->group, "show its offsets and lag",
+                     match_object(x, KIND_GROUP, g->group));
+    }
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const char *id = TEXT_NUMBER(b->id);
+        const char *help = TEXT_FORMAT("%s%s%s", text_or(b->host, ""),
+                                       b->rack == NULL ? "" : ", rack ", text_or(b->rack, ""));
+        /* A rack may be named like the id of another broker. */
+        enum name_match place = MAX(match_object(x, KIND_BROKER, help), NAME_MATCH_PREFIX);
+        offer_object(x, KIND_BROKER, id, help, MIN(match_object(x, KIND_BROKER, id), place));
+    }
+    FOR_EACH_CONNECTOR(c, m) {
+        offer_object(x, KIND_CONNECTOR, c->id, "show its tasks and config",
+                     match_object(x, KIND_CONNECTOR, c->id));
+    }
+}
+
+static void search(const struct ui *ui, struct prompt_choices *choices)
+{
+    LOCAL_ARENA(arena);
+    struct context x = {ui, choices, .query = name_match_parse(&arena, choices->input)};
+    const struct model *m = ui_displayed_model(ui);
+    for (const struct command *c = ui->grammar->commands; c->name != NULL; c++) {
+        if (x.query.count > 0 || command_view(c) != NULL) {
+            offer_command(&x, c);
+        }
+    }
+    if (m != NULL && x.query.count > 0) {
+        offer_objects(&x, m);
+    }
+}
 
 static const struct model *get_model(void *ctx)
 {
@@ -18,7 +151,11 @@ static const struct model *get_model(void *ctx)
 static void add(void *ctx, const char *word)
 {
     const struct context *context = ctx;
-    prompt_offer(context->choices, word);
+    bool is_selected = context->selected != NULL && str_equal(word, context->selected);
+    context->choices->has_default |= is_selected;
+    prompt_offer(context->choices,
+                 (struct prompt_choice){word, "", word, is_selected ? "selected" : "", !is_selected,
+                                        context->is_final});
 }
 
 /* Returns true if the command's first argument may be omitted, because the selected row supplies
@@ -40,9 +177,10 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
            v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(first, ":-") == NULL;
 }
 
-void command_complete(const void *ctx, struct prompt_choices *choices)
+static void complete_argument(const struct ui *ui, struct prompt_choices *choices)
 {
-    struct context context = {ctx, choices};
+    LOCAL_ARENA(arena);
+    struct context context = {.ui = ui, .choices = choices};
     struct completion c = {.prefix = choices->word,
                            .grammar = context.ui->grammar,
                            .where = COMMAND_AT_PROMPT,
@@ -50,19 +188,44 @@ void command_complete(const void *ctx, struct prompt_choices *choices)
                            .add = add,
                            .ctx = &context};
     struct command_words w;
+    struct command_call call;
+    struct err_text usage;
     command_split(choices->line, &w);
-    for (int i = 0; w.count == 0 && i < VIEW_NAMED_COUNT; i++) {
-        const char *name = view_ops_of((enum view_id)i)->name;
-        if (command_noun_named(c.grammar, name) == NULL) {
-            completion_offer(&c, name);
-        }
+    if (!command_resolve(ui->grammar, w.words, w.count, &call)) {
+        return;
     }
-    bool omitted = omits_target(context.ui, &w);
+    bool omitted = omits_target(ui, &w);
     if (omitted) {
         w.words[w.count] = "";
+        context.is_final = command_check_count(call.command, call.count + 2, &usage);
         completion_offer_next(&c, w.words, w.count + 1);
     }
-    if (!omitted || (w.count <= 2 && choices->count == 0)) {
+    /* A plain command has no preview, so its argument is never chosen by default. */
+    if (call.count == 0 && str_equal(choices->line, choices->input) &&
+        kind_of(call.command) != KIND_COMMAND) {
+        context.selected = command_target_selected(&arena, call.command, ui_view(ui));
+    }
+    if (!omitted || (call.count == 0 && choices->count == 0)) {
+        context.is_final = command_check_count(call.command, call.count + 1, &usage);
         completion_offer_next(&c, w.words, w.count);
+    }
+}
+
+void command_complete(const void *ctx, struct prompt_choices *choices)
+{
+    const struct ui *ui = ctx;
+    struct command_words w;
+    struct command_call call;
+    command_split(choices->input, &w);
+    /* "pause connector" is a search, because `pause` takes no arguments. */
+    bool is_command = command_resolve(ui->grammar, w.words, w.count, &call) &&
+                      (call.count == 0 || call.command->synopsis[0] != '\0' ||
+                       kind_of(call.command) != KIND_COMMAND);
+    choices->is_search = !is_command || (call.count == 0 && choices->word[0] != '\0');
+    choices->has_default = !is_command && w.count > 0;
+    if (choices->is_search) {
+        search(ui, choices);
+    } else {
+        complete_argument(ui, choices);
     }
 }

@@ -1,11 +1,11 @@
-/* Draws the prompt, and above it the command's usage and the choices for the current word. */
+/* Draws the prompt, and above it the search results, or the command's usage and arguments. */
 
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 
-enum { MAX_HELP_ROWS = 3 };
+enum { MAX_HELP_ROWS = 3, MAX_ARGUMENT_ROWS = 4, KIND_CELLS = 10, MIN_NAME_CELLS = 20 };
 
 /* Returns the input with asterisks for each value that has a secret or replaces a masked one. */
 static char *mask_input(struct arena *arena, const struct ui *ui, const struct command_words *w)
@@ -48,56 +48,69 @@ static void draw_input(const struct ui *ui, const struct command_words *w, struc
 }
 
 /* Draws the page of choices that contains the current one. */
-static void draw_choices(const struct prompt *p, struct screen *s, int row)
+static void draw_choices(const struct prompt *p, struct screen *s, struct area area)
 {
     const struct prompt_choices *c = &p->choices;
-    int start = screen_put(s, row, 0, STYLE_DIM, "Tab: ");
-    int limit = screen_columns(s) - 3;
-    int first = 0;
-    for (int i = 0, at = start; i <= p->choice; i++) {
-        if (at + text_cells(c->items[i]) > limit) {
-            first = i;
-            at = start;
+    int selected = prompt_selected(p);
+    int first = MAX(selected, 0) / MAX(area.rows, 1) * area.rows;
+    int count = MIN(area.rows, c->count - first);
+    int cells = MIN_NAME_CELLS;
+    FOR_EACH(item, c->items + first, count) {
+        cells = MAX(cells, text_cells(item->name));
+    }
+    cells = MIN(cells, area.columns * 2 / 3);
+    for (int i = 0; i < count; i++) {
+        const struct prompt_choice *item = &c->items[first + i];
+        int row = area.row + i;
+        screen_put(s, row, 1, STYLE_DIM, item->kind);
+        int at = screen_put(s, row, c->is_search ? 1 + KIND_CELLS : 1, STYLE_NORMAL,
+                            text_fit(item->name, cells, TEXT_NAME, TEXT_BUFFER)) +
+                 2;
+        screen_put(s, row, at, STYLE_DIM,
+                   text_fit(item->help, area.columns - at, TEXT_LEFT, TEXT_BUFFER));
+        if (first + i == selected) {
+            screen_restyle(s, row, 0, -1, STYLE_SELECTED);
         }
-        at += text_cells(c->items[i]) + 2;
-    }
-    int at = start;
-    int i = first;
-    for (; i < c->count && (i == first || at + text_cells(c->items[i]) <= limit); i++) {
-        at =
-            screen_put(s, row, at, i == p->choice ? STYLE_SELECTED : STYLE_NORMAL, c->items[i]) + 2;
-    }
-    if (i < c->count || c->truncated) {
-        screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_ELLIPSIS));
     }
 }
 
 int prompt_draw(const struct ui *ui, struct screen *s, int row)
 {
     const struct prompt *p = &ui->prompt;
-    char usage[TEXT_MAX] = "Command";
+    const struct prompt_choices *choices = &p->choices;
+    char title[TEXT_MAX] = "Find a view, action, topic, group or broker";
+    char help[TEXT_MAX] = "";
     struct command_call call;
     struct command_words w;
     command_split(p->text, &w);
-    const struct command *c =
-        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;
-    const char *help = c == NULL ? "" : c->help;
-    struct area area = {.rows = MAX_HELP_ROWS, .columns = screen_columns(s)};
-    int help_rows = panel_draw_text(NULL, area, STYLE_NORMAL, help);
     draw_input(ui, &w, s, row);
     if (p->lead != ':') {
         return row;
     }
-    area.rows = help_rows + 2;
-    area.row = row - area.rows;
+    const struct command *c =
+        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;
     if (c != NULL) {
-        command_usage(c, usage);
+        command_usage(c, title);
     }
-    struct area inside = panel_draw(s, area, (struct panel_frame){.title = usage});
+    if (c != NULL && (!choices->is_search || choices->count == 0)) {
+        /* Most options work only in a shell. */
+        bool has_example = c->example != NULL && strstr(c->example, "--") == NULL;
+        text_add(help, "%s%s", c->help,
+                 has_example ? TEXT_FORMAT(". Example: %s", c->example) : "");
+    } else if (choices->count == 0) {
+        text_add(help, "nothing matches");
+    }
+    struct area area = {.rows = MAX_HELP_ROWS, .columns = screen_columns(s)};
+    int help_rows = panel_draw_text(NULL, area, STYLE_NORMAL, help);
+    int list_rows = MIN(choices->count, choices->is_search ? row / 2 : MAX_ARGUMENT_ROWS);
+    const char *total = TEXT_FORMAT("%d%s found", choices->count, choices->truncated ? "+" : "");
+    area.rows = 1 + help_rows + list_rows;
+    area.row = row - area.rows;
+    struct area inside = panel_draw(
+        s, area,
+        (struct panel_frame){.title = title, .note = list_rows < choices->count ? total : NULL});
     inside.rows = help_rows;
     panel_draw_text(s, inside, STYLE_NORMAL, help);
-    if (p->choices.count > 0) {
-        draw_choices(p, s, row - 1);
-    }
+    draw_choices(p, s, (struct area){row - list_rows, 0, list_rows, area.columns});
     return area.row;
 }

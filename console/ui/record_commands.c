@@ -247,7 +247,7 @@ static void prompt_for_destination(struct ui *ui, bool republishing)
     command_open_prompt(ui, line);
 }
 
-static void open_schema(struct ui *ui)
+void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call *call)
 {
     const struct message *m = require_record(ui);
     if (m != NULL) {
@@ -314,7 +314,7 @@ bool record_commands_handle_key(struct ui *ui, int key)
     } else if (input == INPUT_PRODUCE || input == INPUT_REPUBLISH) {
         prompt_for_destination(ui, input == INPUT_REPUBLISH);
     } else if (input == INPUT_SCHEMA && v->ops->shows_records) {
-        open_schema(ui);
+        record_commands_show_schema(ui, NULL);
     } else if (input == INPUT_SCHEMA) {
         bool has_topic = v->id == VIEW_TOPICS || v->id == VIEW_PARTITION || v->ops->row_partitions;
         view_stack_push(ui,

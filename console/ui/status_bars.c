@@ -345,7 +345,7 @@ static const struct hint *special_hints(const struct ui *ui)
     static const struct hint filter[] = {
         {"Enter", "apply"}, {"Esc", "cancel"}, {"Up", "history"}, {0}};
     static const struct hint command[] = {
-        {"Enter", "run"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "history"}, {0}};
+        {"Enter", "run"}, {"Esc", "cancel"}, {"Down Tab", "select"}, {"Up", "history"}, {0}};
     static const struct hint picker[] = {
         {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
     static const struct hint sort[] = {

@@ -4,6 +4,7 @@
 #include "console/model/command.h"
 #include "console/model/connect.h"
 #include "console/model/transactions.h"
+#include "console/term/row_selection.h"
 #include "console/ui/views/security.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
@@ -53,6 +54,32 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     to->transaction = starts_with_placeholder(c, "TXN") ? words[0] : NULL;
     return !starts_with_placeholder(c, "BROKER") ||
            command_parse_broker(words[0], &to->broker, text);
+}
+
+static const char *find_argument(struct arena *arena, const struct command *c,
+                                 const struct view_target *t)
+{
+    const char *broker = t->broker == MODEL_NO_BROKER ? NULL : arena_printf(arena, "%d", t->broker);
+    const char *const names[][2] = {{"TOPIC", t->topic},     {"GROUP", t->group},
+                                    {"BROKER", broker},      {"CONNECTOR", t->connector},
+                                    {"TXN", t->transaction}, {"SUBJECT", t->subject},
+                                    {"ID|last", t->change}};
+    const char *placeholder = TEXT_FORMAT("%.*s", (int)strcspn(c->synopsis, " ["), c->synopsis);
+    int at = FIND_INDEX(i, (int)ARRAY_LENGTH(names), str_equal(names[i][0], placeholder));
+    return at < 0 ? NULL : names[at][1];
+}
+
+const char *command_target_selected(struct arena *arena, const struct command *c,
+                                    const struct view *v)
+{
+    const struct row *row = table_selected(&v->table);
+    struct view_target to;
+    if (v->table.selection_lost || row_selection_count(&v->table.marks) > 0) {
+        return NULL;
+    }
+    bool has_target = row != NULL && view_open_row(v, row, &to);
+    return text_or(has_target ? find_argument(arena, c, &to) : NULL,
+                   find_argument(arena, c, &v->scope));
 }
 
 /* Set-aside items can outlive their topic. */

@@ -191,8 +191,8 @@ static void test_meter_is_empty_or_full_only_at_its_limits(void **state)
 static void offer_two_words(const void *ctx, struct prompt_choices *choices)
 {
     (void)ctx;
-    prompt_offer(choices, "partitions");
-    prompt_offer(choices, "pause");
+    prompt_offer(choices, (struct prompt_choice){"partitions", "", "", "", 0, true});
+    prompt_offer(choices, (struct prompt_choice){"pause", "", "", "", 0, true});
 }
 
 static void test_prompt_edits_and_completes(void **state)

@@ -419,10 +419,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:partition lead 2\n", "partition lead needs TOPIC-PARTITION"},
         {"1:group reset latest\n", "group reset needs a group"},
         {"1:partition lead orders:0\n", "usage: partition lead TOPIC-PARTITION BROKER"},
-        {"1:topic\n", "topic needs a verb; choose list, describe, "},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
-        {"1:cluster balance\n",
-         "unknown command cluster balance; did you mean \"cluster balance-leaders\"?"},
         {"1:messages orders:99\n", "unknown topic or partition orders:99"},
         {"1:topic nosuch\n", "topic nosuch: not found"},
         {"1:topic lst\n", "unknown command topic lst; did you mean \"topic list\"?"},
@@ -432,7 +429,6 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:topic create t -b far:1\n", "--bootstrap-server works only in a shell"},
         {"1:topic consume orders --limit 5\n", "--limit works only in a shell"},
         {"1:broker 77\n", "broker 77: not found"},
-        {"1:broker\n", "broker needs a verb"},
         {"1:group delete\n", "usage: group delete GROUP"},
         {"1:cluster check\n", "run this command in a shell"},
         {"1:nonsense\n", "unknown command nonsense"}};

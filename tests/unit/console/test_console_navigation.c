@@ -249,7 +249,8 @@ static void test_completion_follows_the_argument(void **state)
     }
     keys("5o");
     assert_line("^group reset GROUP TO");
-    assert_line("^Tab: earliest  latest");
+    assert_line("^ earliest");
+    assert_line("^ latest");
 }
 
 static int run(const char *name)

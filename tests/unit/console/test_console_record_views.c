@@ -94,7 +94,7 @@ static void test_start_position(void **state)
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
     assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_EARLIEST);
-    keys("-:messages\n");
+    keys("-:quorum\n:messages\n");
     assert_true(shows("usage: topic tail TOPIC[-PARTITION]"));
     keys("f");
     assert_true(shows("the f key works only in the messages view"));

@@ -1,0 +1,312 @@
+/* Tests finding by a part of a name at the `:` prompt. The rules are in console/docs/guide.md. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "console/actions/journal/journal.h"
+#include "console/model/connect.h"
+#include "console/model/timeline.h"
+#include "console/model/name_match.h"
+#include "console/term/screen.h"
+#include "tests/unit/console/screen_fixture.h"
+
+static void press(int key)
+{
+    ui_key(&ui, key, screen_rows(screen));
+}
+
+static void show(struct model *m)
+{
+    model_freeze(m);
+    ui_show(&ui, m);
+    model_unref(m);
+}
+
+static void test_ranking(UNUSED void **state)
+{
+    static const struct {
+        const char *query;
+        enum name_match match;
+    } cases[] = {
+        {"topic alter-config", NAME_MATCH_EXACT},
+        {" TOPIC Alter-config", NAME_MATCH_EXACT},
+        {"", NAME_MATCH_PREFIX},
+        {"topic al", NAME_MATCH_PREFIX},
+        {"CONF", NAME_MATCH_WORD},
+        {"c", NAME_MATCH_WORD},
+        {"config  top", NAME_MATCH_WORD},
+        {"fig", NAME_MATCH_SUBSTRING},
+        {"fig topic", NAME_MATCH_SUBSTRING},
+        {"retent", NAME_MATCH_HELP},
+        {"retention topic", NAME_MATCH_HELP},
+        {"tention", NAME_MATCH_NONE},
+        {"topic group", NAME_MATCH_NONE},
+        {".*", NAME_MATCH_NONE},
+        {"t t t t t t t t", NAME_MATCH_WORD},
+        {"t t t t t t t t t t", NAME_MATCH_NONE},
+    };
+    LOCAL_ARENA(arena);
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct name_query q = name_match_parse(&arena, c->query);
+        assert_int_equal(name_match_rank(&q, "topic alter-config", "change retention"), c->match);
+    }
+}
+
+static void test_enter_opens_or_fills_in(UNUSED void **state)
+{
+    /* The keys, and the line that has run or, if it ends with a space, has been filled in. */
+    static const char *const cases[][2] = {
+        {":retention", "topic alter-config "},
+        {":lag", "groups"},
+        {":undelete", "topic undelete "},
+        {":drain", "broker drain "},
+        {":healing", "healing describe"},
+        {":self-h", "self-healing"},
+        {":backup", "backups"},
+        {":chang", "changes"},
+        {":undo", "change undo "},
+        {":move leader", "partition lead "},
+        {":pause connector", "connector pause "},
+        {":qui", "quit "},
+        {":forget", "change forget "},
+        {":RDERS", "topic describe orders"},
+        {":orders topic", "topic describe orders"},
+        {":work", "group describe workers"},
+        {":2", "broker describe 2"},
+        {":broker 2", "broker describe 2"},
+        {":alpha", "broker describe 2"},
+        {":west", "broker describe 3"},
+        {":members", "group list-members "},
+        {"5:members", "group list-members"},
+        {"3/orders\n:retention\n", "topic alter-config orders "},
+        {":barnabas cluster check", "barnabas cluster check"},
+        {":bundle", "cluster bundle"},
+    };
+    struct model *m = model_copy(model);
+    m->brokers[0].rack = "2";
+    m->brokers[1].host = "alpha.example";
+    m->brokers[2].rack = "eu-west";
+    show(m);
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        keys(TEXT_FORMAT("\033:quorum\n%s\n", cases[i][0]));
+        assert_string_equal(ui.prompt.text, cases[i][1]);
+        assert_int_equal(ui.prompt.open, cases[i][1][strlen(cases[i][1]) - 1] == ' ');
+        assert_int_equal(ui.action.state, ACTION_CLOSED);
+    }
+    assert_true(shows("in a shell: barnabas cluster bundle FILE"));
+    assert_false(ui.quit);
+}
+
+static void test_arguments_start_from_the_selected_row(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("2j:evacu\n");
+    check("find-argument");
+    keys("\n");
+    assert_int_equal(ui.action.state, ACTION_PREVIEW);
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 2");
+    keys(":evacu\n");
+    press(KEY_CODE_DOWN);
+    keys("\n");
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
+    keys(":groups\n:mute\n\n");
+    assert_null(ui.mute_group);
+    assert_int_equal(mismatches, 0);
+}
+
+static void test_selection_survives_a_snapshot(UNUSED void **state)
+{
+    keys(":tokens\n:orders");
+    assert_false(shows("show its partitions"));
+    ui_show(&ui, model);
+    assert_true(shows("show its partitions"));
+    keys("\t");
+    struct model *m = model_copy(model);
+    model_find_topic(m, "orders")->name = "orders2";
+    show(m);
+    keys("\n");
+    assert_string_equal(ui.message, "topic orders: not found");
+    ui_show_recorded(&ui, model, 1, 1);
+    keys(":rders\n");
+    assert_string_equal(ui_view(&ui)->scope.topic, "orders");
+    keys(":");
+    press(KEY_CODE_DOWN);
+    press(KEY_CODE_UP);
+    check("find-views");
+    press(KEY_CODE_UP);
+    assert_string_equal(ui.prompt.text, "topic describe orders");
+    assert_int_equal(mismatches, 0);
+}
+
+static void test_hostile_names(UNUSED void **state)
+{
+    static const char *const cases[][2] = {{"quit", "quit"},
+                                           {"topic delete orders", "delete orders"},
+                                           {"zz\033[2J\n\xff", "zz"},
+                                           {"zz' \"a\\' b", "zz"},
+                                           {"--zz", "zz"},
+                                           {" zz ", "zz"}};
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        struct model *m = model_copy(model);
+        m->groups[0].group = cases[i][0];
+        model_sort(m);
+        show(m);
+        keys(TEXT_FORMAT(":%s\t%s", cases[i][1], i == 0 ? "\t" : ""));
+        assert_false(shows("\033") || shows("^["));
+        keys("\n");
+        assert_string_equal(ui_view(&ui)->scope.group, cases[i][0]);
+        assert_false(ui.quit);
+    }
+}
+
+static void test_the_best_of_many_names_is_kept(UNUSED void **state)
+{
+    enum { COUNT = 100000 };
+    LOCAL_ARENA(arena);
+    struct model large = *model;
+    large.groups = arena_array(&arena, COUNT, sizeof *large.groups);
+    large.group_count = COUNT;
+    for (int i = 0; i < COUNT; i++) {
+        large.groups[i].group = arena_printf(&arena, "a-z%d", i);
+    }
+    large.groups[0].group = arena_printf(&arena, "z%0500d", 0); /* Its command does not fit. */
+    large.groups[COUNT - 1].group = "z";
+    ui.model = &large;
+    keys(":z");
+    ui.model = NULL;
+    assert_string_equal(ui.prompt.choices.items[0].name, "z");
+    assert_string_equal(ui.prompt.choices.items[1].name, "a-z1");
+    assert_true(shows("100+ found"));
+}
+
+/* Moves down the list of the empty prompt to the view, and presses Enter. */
+static void choose_view(enum view_id id)
+{
+    keys(":");
+    assert_false(ui.prompt.choices.truncated);
+    for (int i = 0; i < ui.prompt.choices.count; i++) {
+        LOCAL_ARENA(arena);
+        struct command_call call;
+        press(KEY_CODE_DOWN);
+        struct name_query q = name_match_parse(&arena, ui.prompt.text);
+        assert_true(command_resolve(ui.grammar, q.words, q.count, &call));
+        if (command_view(call.command) == view_ops_of(id)) {
+            assert_true(shows(TEXT_FORMAT("  %s  ", ui.prompt.text)));
+            keys("\n");
+            return;
+        }
+    }
+    fail_msg("no command opens the view %s", view_ops_of(id)->name);
+}
+
+static void test_every_view_before_the_first_snapshot(UNUSED void **state)
+{
+    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
+        choose_view(id);
+        assert_true(ui_view(&ui)->id == id || ui.prompt.open || ui.message[0] != '\0');
+        free(dump());
+        keys("\033");
+    }
+}
+
+/* Adds the kinds of object that the fixture lacks. */
+static void show_every_kind(void)
+{
+    static struct model_connector connector = {"archive", "default", "archive", .type = "sink"};
+    static struct model_connect connect = {.connectors = &connector, .connector_count = 1};
+    static struct model_client client = {"app", "User:a", .host = "h", .client_id = "app"};
+    static struct model_clients clients = {.items = &client, .count = 1};
+    static struct model_event event = {1, MODEL_HEALTH_OK, "broker 1", "started", .id = 1};
+    struct model *m = model_copy(model);
+    struct err_text why;
+    model_freeze(m);
+    m->connect = &connect;
+    m->clients = &clients;
+    m->events = &event;
+    m->event_count = 1;
+    ui_show(&ui, m);
+    model_unref(m);
+    keys(":topic create new 1 1\n");
+    ui.action.state = ACTION_READY;
+    assert_int_equal(journal_write_request(ui.journal, &ui.action, &why), ERR_NONE);
+    action_free(&ui.action);
+}
+
+static void test_every_view_is_reached(UNUSED void **state)
+{
+    /* A view of one object needs the keys that select a row, or else arguments. */
+    static const struct {
+        const char *select;
+        const char *arguments;
+    } ways[VIEW_COUNT] = {
+        [VIEW_GROUP].select = "5",
+        [VIEW_GROUP_MEMBERS].select = ":workers\n",
+        [VIEW_GROUP_TASKS].select = "5",
+        [VIEW_GROUP_TOPOLOGY].arguments = "workers\n",
+        [VIEW_MESSAGES].select = "4",
+        [VIEW_MESSAGE].select = ":messages orders\n",
+        [VIEW_SCHEMA].select = ":messages orders\n",
+        [VIEW_DRAFT].arguments = "orders paid\n",
+        [VIEW_SUBJECT].arguments = "s\n",
+        [VIEW_SCHEMA_TEXT].select = ":schema describe s\n",
+        [VIEW_SCHEMA_DIFF].arguments = "s\n",
+        [VIEW_SCHEMA_CHECK].arguments =
+            "s '" GOLDEN_DIR "/../../../console/schemas/legacy.proto'\n",
+        [VIEW_EXPLAIN].arguments = "alice read topic:orders\n",
+        [VIEW_TRANSACTION].arguments = "payments\n",
+        [VIEW_DIR_REPLICAS].select = ":log-dirs\n",
+        [VIEW_CLIENT].select = ":clients\n",
+        [VIEW_PARTITION].select = "4",
+        [VIEW_WHAT_IF].select = "2",
+        [VIEW_CHANGE].arguments = "last\n",
+        [VIEW_INCIDENT].select = ":events\n",
+        [VIEW_LOGGERS].select = "2",
+        [VIEW_CONNECTOR].select = ":connectors\n",
+        [VIEW_CONNECTOR_OFFSETS].select = ":rchiv\n",
+    };
+    char directory[] = "/tmp/barnabas-finder-XXXXXX";
+    assert_non_null(mkdtemp(directory));
+    setenv("XDG_STATE_HOME", directory, 1);
+    ui.journal = journal_new();
+    show_every_kind();
+    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
+        keys(id == VIEW_QUORUM ? ":tokens\n" : ":quorum\n");
+        keys(text_or(ways[id].select, ""));
+        if (ui_view(&ui)->records != NULL) {
+            record_list_add(ui_view(&ui)->records,
+                            &(struct message){.key.raw = message_text_bytes("k"),
+                                              .value.raw = message_text_bytes("v")});
+            view_reload(ui_view(&ui));
+        }
+        choose_view(id);
+        keys(text_or(ways[id].arguments, ""));
+        if (ui_view(&ui)->id != id || ui.prompt.open) {
+            fail_msg(":%s did not open %s: %s", ui.prompt.text, view_ops_of(id)->name, ui.message);
+        }
+    }
+    journal_free(ui.journal);
+    assert_int_equal(system(TEXT_FORMAT("rm -r %s", directory)), 0);
+}
+
+static int run(const char *name)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_ranking),
+        cmocka_unit_test_setup_teardown(test_enter_opens_or_fills_in, start, stop),
+        cmocka_unit_test_setup_teardown(test_arguments_start_from_the_selected_row, start, stop),
+        cmocka_unit_test_setup_teardown(test_selection_survives_a_snapshot, start, stop),
+        cmocka_unit_test_setup_teardown(test_hostile_names, start, stop),
+        cmocka_unit_test_setup_teardown(test_the_best_of_many_names_is_kept, start, stop),
+        cmocka_unit_test_setup_teardown(test_every_view_before_the_first_snapshot, start, stop),
+        cmocka_unit_test_setup_teardown(test_every_view_is_reached, start, stop),
+    };
+    bool applies = screen_columns(screen) == UI_MIN_COLUMNS && text_is_utf8();
+    return applies ? cmocka_run_group_tests_name(name, tests, NULL, NULL) : 0;
+}
+
+int main(void)
+{
+    return screen_fixture_run(run);
+}
