@@ -33,7 +33,7 @@ module(console_records FOLDERS records USES console_cluster console_protobuf
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
-module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_kinds FOLDERS actions/kinds USES console_journal regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

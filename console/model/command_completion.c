@@ -108,6 +108,7 @@ static void offer_placeholder(const struct completion *c, const char *name)
                    {"BROKER", offer_brokers},
                    {"TXN", offer_transactions},
                    {"CONNECTOR", offer_connectors},
+                   {"CONNECTOR...", offer_connectors},
                    {"DIR", offer_dirs}};
     if (name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);

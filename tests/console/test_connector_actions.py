@@ -112,6 +112,61 @@ class Actions(unittest.TestCase):
         self.refuse('restart a failed', 'Nothing to do', 0)
         self.refuse(UNDO, 'cannot be undone')
 
+    def sinks(self, names, **settings):
+        return [self.connect.add(name, SINK, topics='t', **settings) for name in names.split()]
+
+    def test_restart_all_failed(self):
+        sinks = self.sinks('a b c')
+        self.connect.fail('a')
+        self.connect.fail('c')
+        self.refuse('restart * failed --dry-run', 'Restart 2 failed connectors', 0)
+        self.refuse('restart a x', 'no connector matches x')
+        self.refuse('restart a b 0', 'only one connector')
+        self.do('restart * failed', 0, 'Done')
+        self.assertEqual([sink.traces for sink in sinks], [[None]] * 3)
+        self.assertEqual([change[1].split('/')[2] for change in self.connect.changes()], ['a', 'c'])
+        self.refuse('restart * failed', 'Nothing to do', 0)
+        self.refuse(UNDO, 'cannot be undone')
+
+    def test_a_refusal_does_not_stop_the_others(self):
+        sinks = self.sinks('a b c d e f', **SECRETS)
+        sinks[4].state = 'PAUSED'
+        self.connect.failures = [('/%s/stop' % name, 403, 'SECRET2 denied for ' + name) for name in 'acdf']
+        self.do('stop * a', 1, '2 changed, 4 left out')
+        self.assertEqual([sink.name for sink in sinks if sink.state == 'STOPPED'], ['b', 'e'])
+        left_out = json.loads(self.do('change describe last --format json'))['left_out']
+        self.assertEqual([(one['name'], 'HTTP 403' in one['reason']) for one in left_out], [(name, True) for name in 'acdf'])
+        self.do(UNDO)
+        self.assertEqual([sink.state for sink in sinks], ['RUNNING'] * 4 + ['PAUSED', 'RUNNING'])
+
+    def test_an_unknown_outcome_stops_the_others(self):
+        sinks = self.sinks('a b c')
+        self.connect.failures = [('/b/pause', 500, 'Request timed out')]
+        self.do('pause a b c', 3, 'connector b (request 2 of 3)')
+        self.assertEqual([sink.state for sink in sinks], ['PAUSED', 'RUNNING', 'RUNNING'])
+
+    def test_a_name_is_not_a_pattern(self):
+        sinks = self.sinks('a* ab')
+        self.do('pause a*')
+        self.assertEqual([sink.state for sink in sinks], ['PAUSED', 'RUNNING'])
+
+    @pytest.mark.slow
+    def test_one_of_several_fails_again(self):
+        self.sink('RUNNING', **BROKEN)
+        self.sinks('b')
+        self.connect.fail('b')
+        self.assertRegex(self.do('restart a b failed', 1, '1 changed'), 'a .*task 0 has failed: UnknownHostException')
+
+    def test_missing_topics(self):
+        console('topic create orders 1 1')
+        self.sink()
+        for change, warning in (('topics=t,ordres', 'Topic ordres does not exist. Did you mean orders?'),
+                                ('topics topics.regex=ordres.*', 'matches topics.regex. Did you mean orders?')):
+            self.refuse('alter-config a --dry-run ' + change, warning, 0)
+        self.refuse('create b connector.class=%s topics=ordres --dry-run' % SINK, 'Did you mean orders?', 0)
+        for change in 'topics=t,orders', 'topics topics.regex=ord.*', 'topics=${env:T}', 'topics=x consumer.override.bootstrap.servers=far:9092':
+            self.assertNotRegex(self.do('alter-config a --dry-run ' + change), 'does not exist|No topic')
+
     def test_restart_on_a_dead_worker(self):
         self.sink('RUNNING').orphaned = True
         self.assertNotIn('Done', self.do('restart a', 0, 'does not confirm a restart'))

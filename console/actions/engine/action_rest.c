@@ -91,7 +91,9 @@ static void on_change_response(void *ctx, const struct rest_response *response)
     if (r->read_response != NULL) {
         r->read_response(r, response);
     }
-    admin_request_complete(r);
+    if (--r->pending == 0) {
+        admin_request_complete(r);
+    }
 }
 
 void action_rest_send(struct admin_request *r, const struct action *a, const char *method,
@@ -100,15 +102,16 @@ void action_rest_send(struct admin_request *r, const struct action *a, const cha
     const char *server = NULL;
     ASSERT(!r->validate_only);
     err_set(&r->message, "this console is read-only");
-    r->rest = a->host->is_read_only
-                  ? NULL
-                  : open_service(a, REST_CHANGE_TIMEOUT_MS, &r->arena, &server, &r->message);
+    if (r->rest == NULL && !a->host->is_read_only) {
+        r->rest = open_service(a, REST_CHANGE_TIMEOUT_MS, &r->arena, &server, &r->message);
+    }
     if (r->rest == NULL) {
         r->result =
             (struct action_response){.error = ERR_ACCESS, .why = r->message.text, .not_sent = true};
         admin_request_complete(r);
         return;
     }
+    r->pending++;
     rest_client_send(
         r->rest,
         &(struct rest_request){

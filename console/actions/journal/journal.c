@@ -493,6 +493,7 @@ static void write_end(const struct journal *l, const struct action *a, const cha
         }
     }
     journal_set(o, "failed_rows", failed_rows);
+    journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
     append_or_log(l, a, o);
 }
 

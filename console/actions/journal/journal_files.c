@@ -361,13 +361,6 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
     r->irreversible = string_of(&r->arena, o, "irreversible_reason");
-    const json_t *left_out = json_object_get(o, "left_out");
-    r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
-    JSON_FOR_EACH(one, left_out) {
-        r->omissions[r->omission_count++] = (struct action_omission){
-            string_of(&r->arena, one, "name"), id_of(number_of(one, "partition")),
-            string_of(&r->arena, one, "reason")};
-    }
     const json_t *changes = json_object_get(o, "phases");
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *name = json_string_value(json_array_get(changes, i));
@@ -396,12 +389,27 @@ static void mark_failed_rows(struct journal_entry *r, const json_t *indexes)
     }
 }
 
+/* The plan lists the objects that are left out, and its end lists them again with any more. */
+static void read_omissions(struct journal_entry *r, const json_t *left_out)
+{
+    r->omission_count = 0;
+    r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
+    JSON_FOR_EACH(one, left_out) {
+        r->omissions[r->omission_count++] = (struct action_omission){
+            string_of(&r->arena, one, "name"), id_of(number_of(one, "partition")),
+            string_of(&r->arena, one, "reason")};
+    }
+}
+
 static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
                       bool *planned)
 {
     const json_t *end = json_object_get(o, "end");
     const json_t *by = json_object_get(o, "undone_by");
     const json_t *moves = *planned ? json_object_get(o, "moves") : NULL;
+    if (json_array_size(json_object_get(o, "left_out")) > 0) {
+        read_omissions(r, json_object_get(o, "left_out"));
+    }
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
         *expected_rows = read_head(r, o);
     } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {

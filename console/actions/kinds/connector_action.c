@@ -120,14 +120,22 @@ static void query_types(struct action_query *q, const struct connector *c)
     }
 }
 
+bool connector_repeats_query(struct action_query *q, const struct rest_response *r)
+{
+    struct connector_args *args = q->action->spec.data;
+    if ((r->status == 409 || r->status == 500) && args->repeated_queries++ < MAX_REPEATED_QUERIES) {
+        action_rest_repeat_query(q); /* The workers may be rebalancing. */
+        return true;
+    }
+    return false;
+}
+
 /* Fails the query unless the worker has sent `member` or knows no such object. */
 static bool check_response(struct action_query *q, const struct rest_response *r,
                            const char *member)
 {
     const struct connector *c = q->data;
-    struct connector_args *args = q->action->spec.data;
-    if ((r->status == 409 || r->status == 500) && args->repeated_queries++ < MAX_REPEATED_QUERIES) {
-        action_rest_repeat_query(q); /* The workers may be rebalancing. */
+    if (connector_repeats_query(q, r)) {
         return false;
     }
     if (r->error == ERR_NONE && !json_is_object(json_object_get(r->body, member))) {
@@ -176,6 +184,11 @@ static void read_config(struct action_query *q, const struct rest_response *r, U
     }
 }
 
+bool connector_is_addressable(const char *name)
+{
+    return strpbrk(name, "/%\\") == NULL && name[strspn(name, ".")] != '\0';
+}
+
 void connector_query_with(struct action_query *q, void (*read_more)(struct action_query *q))
 {
     const struct connector_args *args = q->action->spec.data;
@@ -187,7 +200,7 @@ void connector_query_with(struct action_query *q, void (*read_more)(struct actio
     if (name == NULL) {
         return;
     }
-    if (strpbrk(name, "/%\\") != NULL || name[strspn(name, ".")] == '\0') {
+    if (!connector_is_addressable(name)) {
         err_set(&q->error, "Kafka Connect cannot address a connector whose name has /, %% or \\, "
                            "or only dots; for CLUSTER/NAME, set connect.CLUSTER.url");
         return;
@@ -215,6 +228,14 @@ void connector_query(struct action_query *q, UNUSED const struct action_spec *sp
 bool connector_is_target_state(const char *state)
 {
     return str_equal(state, "RUNNING") || str_equal(state, "PAUSED") || str_equal(state, "STOPPED");
+}
+
+const char *connector_verb(const char *state)
+{
+    return state == NULL                 ? "restart"
+           : str_equal(state, "PAUSED")  ? "pause"
+           : str_equal(state, "STOPPED") ? "stop"
+                                         : "resume";
 }
 
 bool connector_plan_begin(struct action_plan *plan, const struct connector *c, const char *verb,
@@ -307,21 +328,21 @@ const char *connector_advice(int16_t status)
                : "Nothing was changed.";
 }
 
-/* Compares the connector and its tasks with `state`, and explains the result in `why`. */
-static enum connector_progress check_status(const struct connector *c,
-                                            const struct connector_args *args, const char *state,
-                                            char why[TEXT_MAX])
+enum connector_progress connector_check_status(const struct model_connector *c,
+                                               const struct connector_args *args, bool is_new,
+                                               char why[TEXT_MAX])
 {
-    bool is_idle = str_equal(state, "RUNNING") && c->live.task_count == 0;
+    const char *state = text_or(args->state, connect_state_names[c->status.state]);
+    bool is_idle = str_equal(state, "RUNNING") && c->task_count == 0;
     enum connector_progress progress = is_idle ? CONNECTOR_IDLE : CONNECTOR_READY;
-    for (int i = args->has_task; i <= c->live.task_count; i++) {
-        const struct connect_status *s = i == 0 ? &c->live.status : &c->live.tasks[i - 1];
+    for (int i = args->has_task; i <= c->task_count; i++) {
+        const struct connect_status *s = i == 0 ? &c->status : &c->tasks[i - 1];
         const char *name = i == 0 ? "the connector" : TEXT_FORMAT("task %d", (int)s->task);
         const char *now = connect_state_names[s->state];
         bool has_failed = s->state == CONNECT_FAILED;
         /* Pausing leaves a failed task as it is. */
         if ((args->has_task && s->task != args->task) ||
-            (has_failed && i > 0 && c->former != NULL && str_equal(args->state, "PAUSED"))) {
+            (has_failed && i > 0 && !is_new && str_equal(args->state, "PAUSED"))) {
             continue;
         }
         if (has_failed) {
@@ -355,9 +376,23 @@ static enum connector_progress check_change(const struct action *a, char why[TEX
         }
     }
     /* Changing offsets starts nothing. */
-    return c->partitions != NULL
-               ? CONNECTOR_READY
-               : check_status(c, args, args->state != NULL ? args->state : c->state, why);
+    return c->partitions != NULL ? CONNECTOR_READY
+                                 : connector_check_status(&c->live, args, c->former == NULL, why);
+}
+
+bool connector_has_settled(struct action *a, enum connector_progress progress, bool had_failure,
+                           bool is_running)
+{
+    struct connector_args *args = a->spec.data;
+    int64_t now_ms = a->query->started_ms;
+    args->progress_ms = progress == args->progress ? args->progress_ms : now_ms;
+    args->progress = progress;
+    int64_t settle_ms = progress == CONNECTOR_IDLE      ? STALE_STATUS_MS
+                        : progress == CONNECTOR_FAILING ? (had_failure ? STALE_STATUS_MS : 0)
+                        : is_running                    ? SETTLE_MS
+                                                        : 0;
+    return now_ms - a->response_ms >= ACTION_VERIFY_TIMEOUT_MS ||
+           (progress != CONNECTOR_PENDING && now_ms - args->progress_ms >= settle_ms);
 }
 
 enum batch_step connector_advance(struct action *a, UNUSED const struct model *m,
@@ -365,22 +400,25 @@ enum batch_step connector_advance(struct action *a, UNUSED const struct model *m
 {
     const struct connector *c = a->spec.queried;
     const struct connector_request *request = a->plan.data;
-    struct connector_args *args = a->spec.data;
     enum connector_progress progress = check_change(a, why);
-    int64_t now_ms = a->query->started_ms;
-    args->progress_ms = progress == args->progress ? args->progress_ms : now_ms;
-    args->progress = progress;
-    int64_t settle_ms = progress == CONNECTOR_IDLE ? STALE_STATUS_MS
-                        : progress == CONNECTOR_FAILING
-                            ? (request->had_failure ? STALE_STATUS_MS : 0)
-                        : c->config != NULL && str_equal(c->state, "RUNNING") ? SETTLE_MS
-                                                                              : 0;
-    if (now_ms - a->response_ms < ACTION_VERIFY_TIMEOUT_MS &&
-        (progress == CONNECTOR_PENDING || now_ms - args->progress_ms < settle_ms)) {
+    if (!connector_has_settled(a, progress, request->had_failure,
+                               c->config != NULL && str_equal(c->state, "RUNNING"))) {
         return BATCH_STEP_WAIT;
     }
     batch_mark_rows(a, progress == CONNECTOR_PENDING ? ACTION_ROW_FAILED : ACTION_ROW_DONE);
     return progress >= CONNECTOR_IDLE ? BATCH_STEP_END : BATCH_STEP_STOP;
+}
+
+/* A restart is certain only if the task's own worker has answered, or the states have changed. */
+void connector_report_restart(const struct action *a, char headline[TEXT_MAX])
+{
+    const struct connector_args *args = a->spec.data;
+    text_add(headline,
+             args->has_task || args->only_failed
+                 ? "Done: %s."
+                 : "Requested: %s. Kafka Connect does not confirm a restart, and lists the tasks "
+                   "of a dead worker as running for some minutes.",
+             a->plan.title);
 }
 
 bool connector_verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])

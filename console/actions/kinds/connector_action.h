@@ -7,6 +7,8 @@
 #include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 
+struct rest_response;
+
 #define CONNECTOR_STATE_ROW "(state)"
 
 /* A setting, or a partition and its offset. */
@@ -85,6 +87,21 @@ bool connector_restores(struct action_plan *plan, const struct action_row *row,
 /* Returns true for RUNNING, PAUSED and STOPPED, which a request can set. */
 bool connector_is_target_state(const char *state);
 #define CONNECTOR_HAS_FAILED(c) (connector_worst_status(&(c)->live)->state == CONNECT_FAILED)
+/* Returns false for a name that no path of the REST API reaches. */
+bool connector_is_addressable(const char *name);
+/* Returns the verb of the request that sets a target state, or "restart" for NULL. */
+const char *connector_verb(const char *state);
+#define CONNECTOR_RESTART_QUERY(args)                                                              \
+    ((args)->only_failed ? "?includeTasks=true&onlyFailed=true" : "?includeTasks=true")
+/* Returns true if it has discarded the query, to repeat it after a temporary error. */
+bool connector_repeats_query(struct action_query *q, const struct rest_response *r);
+/* Compares the connector and its tasks with the wanted state, and explains the result in `why`. */
+enum connector_progress connector_check_status(const struct model_connector *c,
+                                               const struct connector_args *args, bool is_new,
+                                               char why[TEXT_MAX]);
+/* Records the result of a read-back. Returns true once it has lasted long enough to be final. */
+bool connector_has_settled(struct action *a, enum connector_progress progress, bool had_failure,
+                           bool is_running);
 
 /* Operations of struct action_ops. */
 enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text);
@@ -95,13 +112,15 @@ void connector_format_row(const struct action_row *row, char out[TEXT_MAX]);
 void connector_send(struct admin_request *r, const struct action *a);
 enum batch_step connector_advance(struct action *a, const struct model *m, char why[TEXT_MAX]);
 bool connector_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
+void connector_report_restart(const struct action *a, char headline[TEXT_MAX]);
 const char *connector_advice(int16_t status);
 enum err connector_undo(struct action_spec *spec, struct err_text *text);
 
-#define CONNECTOR_OPS(kind)                                                                        \
+#define CONNECTOR_SERVICE_OPS(kind)                                                                \
     .name = "connector-" kind, .data_size = sizeof(struct connector_args),                         \
     .arguments = {connector_set_id}, .rest_service = connector_service,                            \
     .awaited_node = "Kafka Connect", .extra_timeout_ms = ADMIN_TIMEOUT_MS,                         \
-    .row = connector_format_row, .send = connector_send, .advance = connector_advance,             \
-    .verify = connector_verify, .state_label = "connector", .failed = "The change failed",         \
-    .rest_advice = connector_advice
+    .row = connector_format_row, .failed = "The change failed", .rest_advice = connector_advice
+#define CONNECTOR_OPS(kind)                                                                        \
+    CONNECTOR_SERVICE_OPS(kind), .send = connector_send, .advance = connector_advance,             \
+                                 .verify = connector_verify, .state_label = "connector"

@@ -1,10 +1,12 @@
 /* Creates, reconfigures and deletes a connector. Each setting is one row. The plans that create and
  * delete a connector begin with a row for its state, and undo each other. */
+#include "common/regex/java_regex.h"
 #include "console/actions/engine/action_rest.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/command.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
 #include "console/model/json_strings.h"
@@ -239,6 +241,67 @@ static bool refuse_masks(struct action_plan *plan, const struct connector *c, js
     return false;
 }
 
+/* Names the topic that is nearest to `name`, if one is near. */
+static void suggest_topic(struct action_plan *plan, const struct model *m, const char *name)
+{
+    const char *nearest = NULL;
+    int fewest = INT_MAX;
+    FOR_EACH(t, m->topics, m->topic_count) {
+        int count = command_typo_count(name, t->name);
+        if (count >= 0 && count < fewest) {
+            nearest = t->name;
+            fewest = count;
+        }
+    }
+    if (nearest != NULL) {
+        PLAN_NOTE(plan, "Did you mean %s?", TEXT_SAFE(nearest));
+    }
+}
+
+static bool matches_no_topic(const struct model *m, const char *pattern)
+{
+    struct java_regex *regex = java_regex_compile(pattern, strlen(pattern), NULL);
+    bool is_unmatched =
+        regex != NULL && !ARRAY_ANY(t, m->topics, m->topic_count,
+                                    java_regex_match(regex, t->name, NULL) != ERR_NOT_FOUND);
+    java_regex_free(regex);
+    return is_unmatched;
+}
+
+/* The worker does not check that a sink's topics exist. They may be created later, so this is only
+ * a warning. Only a sink's validation lists topics.regex; a source may have `topics` of its own. */
+static void warn_of_missing_topics(struct action_plan *plan, const struct connector *c,
+                                   const struct model *m)
+{
+    enum { MAX_NAMED = 3 };
+    bool is_sink = c->is_sink;
+    JSON_FOR_EACH(entry, c->validation) {
+        is_sink |= str_equal(JSON_TEXT(json_object_get(entry, "value"), "name"), "topics.regex");
+    }
+    if (!is_sink || !str_equal(JSON_TEXT(c->worker, "kafka_cluster_id"), m->cluster_id) ||
+        JSON_TEXT(c->wanted, "consumer.override.bootstrap.servers") != NULL) {
+        return;
+    }
+    const char *unless = m->security.restricted ? ", unless ACLs hide it from this user" : "";
+    struct model_connector sink = {0};
+    int missing = 0;
+    connect_set_topics(&plan->arena, &sink, JSON_TEXT(c->wanted, "topics"));
+    FOR_EACH(t, sink.topics, sink.topic_count) {
+        if (model_find_topic(m, t->name) == NULL && ++missing <= MAX_NAMED) {
+            PLAN_NOTE(plan, "Topic %s does not exist%s.", TEXT_SAFE(t->name), unless);
+            suggest_topic(plan, m, t->name);
+        }
+    }
+    if (missing > MAX_NAMED) {
+        PLAN_NOTE(plan, "In all, %d topics are missing.", missing);
+    }
+    const char *pattern = text_or(JSON_TEXT(c->wanted, "topics.regex"), "");
+    if (pattern[0] != '\0' && strstr(pattern, "${") == NULL && matches_no_topic(m, pattern)) {
+        PLAN_NOTE(plan, "No topic's whole name matches topics.regex%s.", unless);
+        suggest_topic(plan, m, TEXT_FORMAT("%.*s", (int)strcspn(pattern, ".*\\[("), pattern));
+    }
+}
+
 static size_t max_rows(const struct connector *c)
 {
     return json_object_size(c->config) + json_object_size(c->wanted) +
@@ -246,7 +309,7 @@ static size_t max_rows(const struct connector *c)
 }
 
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
-                        UNUSED const struct model *m, UNUSED struct err_text *text)
+                        const struct model *m, UNUSED struct err_text *text)
 {
     const char *state = ((const struct connector_args *)spec->data)->state;
     const struct connector *c = spec->queried;
@@ -260,6 +323,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
                                       "initial_state", str_equal(state, "RUNNING") ? NULL : state);
         connector_plan_row(plan, c, CONNECTOR_STATE_ROW, NULL, state, NULL);
         list_changes(plan, c);
+        warn_of_missing_topics(plan, c, m);
         connector_plan_request(plan, c, "POST", NULL, body);
     }
     return true;
@@ -274,7 +338,7 @@ static bool supports_patch(const struct connector *c)
 }
 
 static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
-                       UNUSED const struct model *m, struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     const struct connector *c = spec->queried;
     if (!connector_plan_begin(plan, c, "Alter the config of", max_rows(c), text) ||
@@ -307,6 +371,7 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
              secret_count > 0 && plan->irreversible == NULL
                  ? " An undo will leave out the settings with secrets."
                  : "");
+    warn_of_missing_topics(plan, c, m);
     connector_plan_request(plan, c, body == patch ? "PATCH" : "PUT", "/config", body);
     return true;
 }

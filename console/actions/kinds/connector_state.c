@@ -2,17 +2,30 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
+#include "console/actions/kinds/connector_set.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/advice.h"
 
-static enum err parse_restart(struct action_spec *spec, struct err_text *text)
+/* Stores the first connector and the next `count` arguments as marks. */
+static void mark_connectors(struct action_spec *spec, int count)
+{
+    const struct connector_args *args = spec->data;
+    spec->mark_count = count + 1;
+    spec->marks = arena_array(&spec->arena, (size_t)spec->mark_count, sizeof *spec->marks);
+    for (int i = 0; i <= count; i++) {
+        spec->marks[i] = (struct action_mark){
+            i == 0 ? args->id : arena_strdup(&spec->arena, spec->args[i - 1]), -1};
+    }
+}
+
+static enum err parse_restart(struct action_spec *spec, UNUSED struct err_text *text)
 {
     struct connector_args *args = spec->data;
-    args->only_failed = spec->arg_count > 0 && strcmp(spec->args[0], "failed") == 0;
-    args->has_task = spec->arg_count > 0 && !args->only_failed;
-    return args->has_task ? action_parse_number(spec->args[0], "a task number or \"failed\"", 0,
-                                                INT32_MAX, &args->task, text)
-                          : ERR_NONE;
+    const char *last = spec->arg_count > 0 ? spec->args[spec->arg_count - 1] : "";
+    args->only_failed = str_equal(last, "failed");
+    args->has_task = action_parse_number(last, "", 0, INT32_MAX, &args->task, NULL) == ERR_NONE;
+    mark_connectors(spec, spec->arg_count - (args->only_failed || args->has_task));
+    return ERR_NONE;
 }
 
 static bool plan_restart(struct action_plan *plan, const struct action_spec *spec,
@@ -45,23 +58,10 @@ static bool plan_restart(struct action_plan *plan, const struct action_spec *spe
                    ? CONNECTOR_REFUSE(plan, "Nothing to do: nothing has failed.")
                    : CONNECTOR_REFUSE(plan, "The connector has no task %d.", (int)args->task);
     }
-    const char *path = args->has_task      ? TEXT_FORMAT("/tasks/%d/restart", (int)args->task)
-                       : args->only_failed ? "/restart?includeTasks=true&onlyFailed=true"
-                                           : "/restart?includeTasks=true";
+    const char *path = args->has_task ? TEXT_FORMAT("/tasks/%d/restart", (int)args->task)
+                                      : TEXT_FORMAT("/restart%s", CONNECTOR_RESTART_QUERY(args));
     connector_plan_request(plan, c, "POST", path, NULL);
     return true;
-}
-
-/* A restart is certain only if the task's own worker has answered, or the states have changed. */
-static void report_restart(const struct action *a, char headline[TEXT_MAX])
-{
-    const struct connector_args *args = a->spec.data;
-    text_add(headline,
-             args->has_task || args->only_failed
-                 ? "Done: %s."
-                 : "Requested: %s. Kafka Connect does not confirm a restart, and lists the tasks "
-                   "of a dead worker as running for some minutes.",
-             a->plan.title);
 }
 
 static enum err parse_state(struct action_spec *spec, UNUSED struct err_text *text)
@@ -70,6 +70,7 @@ static enum err parse_state(struct action_spec *spec, UNUSED struct err_text *te
     args->state = spec->ops == &action_connector_pause  ? "PAUSED"
                   : spec->ops == &action_connector_stop ? "STOPPED"
                                                         : "RUNNING";
+    mark_connectors(spec, spec->arg_count);
     return ERR_NONE;
 }
 
@@ -85,9 +86,7 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
 {
     const char *state = ((const struct connector_args *)spec->data)->state;
     const struct connector *c = spec->queried;
-    const char *verb = str_equal(state, "PAUSED")    ? "pause"
-                       : str_equal(state, "STOPPED") ? "stop"
-                                                     : "resume";
+    const char *verb = connector_verb(state);
     if (!connector_plan_begin(plan, c, TEXT_FORMAT("%c%s", toupper(verb[0]), verb + 1), 1, text)) {
         return false;
     }
@@ -110,14 +109,17 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-ACTION_KIND(action_connector_restart) = {
-    CONNECTOR_OPS("restart"), .parse = parse_restart,
-    .query = connector_query, .plan = plan_restart,
-    .done = report_restart,   .irreversible = "a restart cannot be reversed"};
+ACTION_KIND(action_connector_restart) = {CONNECTOR_OPS("restart"),
+                                         .parse = parse_restart,
+                                         .query = connector_query,
+                                         .plan = plan_restart,
+                                         .resolve = connector_set_resolve,
+                                         .done = connector_report_restart,
+                                         .irreversible = "a restart cannot be reversed"};
 
 #define STATE_OPS                                                                                  \
     CONNECTOR_OPS("state"), .parse = parse_state, .query = connector_query, .plan = plan_state,    \
-                            .undo = undo_state
+                            .resolve = connector_set_resolve, .undo = undo_state
 ACTION_KIND(action_connector_pause) = {STATE_OPS};
 const struct action_ops action_connector_stop = {STATE_OPS};
 const struct action_ops action_connector_resume = {STATE_OPS};
