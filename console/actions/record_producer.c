@@ -1,6 +1,5 @@
 #include "console/actions/record_producer.h"
 
-#include <syslog.h>
 #include <uv.h>
 
 #include "common/base/murmur2.h"
@@ -40,7 +39,7 @@ struct record_producer {
     char *topic;
     struct topic_client client;
     bool has_fresh_leaders;
-    bool audited;
+    struct journal *journal; /* NULL until the first batch is due. */
     bool is_partial;
     char source[TEXT_MAX];
     int64_t producer_id;
@@ -335,12 +334,11 @@ static void advance(uv_timer_t *timer)
     } else if (!p->partitioned) {
         assign_partitions(p);
         proceed(p);
-    } else if (!p->audited) {
-        struct err_text error;
-        char *what = TEXT_FORMAT("Produce records to %s%s", p->topic, p->source);
-        p->audited = journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what, NULL,
-                                           &error) == ERR_NONE;
-        err_set(&p->result.error, "%s", p->audited ? "" : error.text);
+    } else if (p->journal == NULL) {
+        struct journal_change change = {
+            "produce", TEXT_FORMAT("Produce records to %s%s", p->topic, p->source),
+            "produced records cannot be withdrawn", p->client.cluster_id, p->target->bootstrap};
+        p->journal = journal_begin_direct(&change, &p->result.error);
         proceed(p);
     } else {
         send_batches(p);
@@ -441,16 +439,12 @@ void record_producer_free(struct record_producer *p)
     }
     /* The broker's error message stays out of the audit log, because it may quote a record. */
     char what[TEXT_MAX] = "";
-    struct err_text error;
-    const char *outcome = p->result.unknown > 0                      ? "unknown"
-                          : p->unacknowledged == 0 && !p->is_partial ? "done"
-                          : p->result.produced > 0                   ? "partial"
-                                                                     : "rejected";
+    enum action_result outcome = p->result.unknown > 0                      ? ACTION_UNKNOWN
+                                 : p->unacknowledged == 0 && !p->is_partial ? ACTION_DONE
+                                 : p->result.produced > 0                   ? ACTION_PARTIAL
+                                                                            : ACTION_REJECTED;
     describe_counts(p, what);
-    if (p->audited && journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what,
-                                            outcome, &error) != ERR_NONE) {
-        syslog(LOG_ERR, "%s: %s", what, error.text);
-    }
+    journal_end_direct(p->journal, outcome, what);
     topic_client_free(&p->client);
     arena_free(&p->request);
     for (int32_t i = 0; i < p->partition_count; i++) {

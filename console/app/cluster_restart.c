@@ -165,7 +165,7 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
             return finish(run, o, RUN_ACTION_FAILED, message);
         }
     }
-    return journal_end_procedure(run->journal, &text) == ERR_NONE
+    return journal_end_procedure(run->journal, "done", &text) == ERR_NONE
                ? finish_complete_run(run, o)
                : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
@@ -261,8 +261,9 @@ static int execute(struct restart_run *run, const struct options *o, const struc
         return finish(run, o, RUN_ACTION_DONE, "Dry run: nothing was changed.");
     }
     const char *bootstrap = o->target.bootstrap;
-    enum err e = m != NULL ? journal_begin_procedure(run->journal, RESTART_JOURNAL_KIND, title,
-                                                     plan->cluster_id, bootstrap, &text)
+    struct journal_change change = {RESTART_JOURNAL_KIND, title, "a restart cannot be reversed",
+                                    plan->cluster_id, bootstrap};
+    enum err e = m != NULL ? journal_begin_procedure(run->journal, &change, &text)
                            : journal_resume_procedure(run->journal, resumed, bootstrap, &text);
     if (e == ERR_NONE) {
         e = restart_journal_write_plan(run->journal, plan, &text);

@@ -1,10 +1,30 @@
 #include "console/app/commands.h"
 
+#include "console/actions/journal/journal.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/muted_groups.h"
 #include "console/model/json_strings.h"
 
 enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
+
+static enum err save(const struct model *m, const char *group, bool muted, bool *changed,
+                     struct err_text *why)
+{
+    struct journal_change change = {
+        .kind = muted ? "group-mute" : "group-unmute",
+        .title = TEXT_FORMAT("%s group %s", muted ? "Mute" : "Unmute", group),
+        .irreversible = muted ? "use `group unmute` instead" : "use `group mute` instead",
+        .cluster_id = m->cluster_id};
+    struct journal *journal = journal_begin_direct(&change, why);
+    enum err e =
+        journal == NULL ? ERR_IO : muted_groups_set(m->cluster_id, group, muted, changed, why);
+    journal_end_direct(journal,
+                       !*changed       ? ACTION_NOT_SENT
+                       : e == ERR_NONE ? ACTION_DONE
+                                       : ACTION_UNKNOWN,
+                       change.title);
+    return e;
+}
 
 /* Returns an exit status, and describes the outcome in `message`. A group that has been deleted can
  * still be unmuted. */
@@ -13,8 +33,7 @@ static int set_muted(const struct model *m, const char *group, bool muted, char 
     struct err_text why;
     bool exists = model_find_group(m, group) != NULL;
     bool changed = false;
-    if ((exists || !muted) &&
-        muted_groups_set(m->cluster_id, group, muted, &changed, &why) != ERR_NONE) {
+    if ((exists || !muted) && save(m, group, muted, &changed, &why) != ERR_NONE) {
         text_add(message, "%s", why.text);
         return NOT_SAVED;
     }

@@ -137,9 +137,6 @@ const char *action_irreversible_reason(const struct action *a)
 const char *undo_irreversible_reason(const struct journal_entry *entry)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
-    if (entry->is_procedure) {
-        return "a restart cannot be reversed";
-    }
     return entry->irreversible[0] != '\0' ? entry->irreversible
            : ops != NULL && ops->irreversible != NULL
                ? ops->irreversible
@@ -160,17 +157,16 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
         err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
                 undo_irreversible_reason(entry));
     } else if (undo && entry->undone_by[0] != '\0') {
-        err_set(text, "action %s was already undone by %s", entry->id, entry->undone_by);
+        err_set(text, "action %s (%.200s) was already undone by %s", entry->id, entry->title,
+                entry->undone_by);
     } else if (undo && undo_changed_nothing(entry)) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
     } else if (!undo && entry->is_procedure) {
         err_set(text, "run this command in a shell: barnabas change continue %s", entry->id);
     } else if (!undo && (ops == NULL || ops->resume == NULL)) {
-        err_set(text,
-                "action %s was a single request and cannot be resumed; check its result and rerun "
-                "it if needed",
-                entry->id);
+        err_set(text, "action %s (%.200s) cannot be resumed from the journal; check its result",
+                entry->id, entry->title);
     } else {
         action_spec_init(spec, ops);
         snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);

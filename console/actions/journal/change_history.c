@@ -55,20 +55,24 @@ void change_history_update(struct change_history *h, const char *cluster_id, con
                 : id != NULL                              ? 1
                                                           : journal_list(root, &arena, &ids);
     h->changes = mem_array((size_t)count + 1, sizeof *h->changes);
-    for (int i = 0, listed = 0; i < count; i++) {
+    for (int i = 0, listed = 0, direct = 0; i < count; i++) {
         struct change *c = &h->changes[h->count];
         struct err_text text;
-        if (listed == CHANGE_HISTORY_MAX_LISTED) {
+        const char *name = id != NULL ? id : ids[i];
+        bool is_direct = journal_is_direct(name);
+        if (listed == CHANGE_HISTORY_MAX_LISTED ||
+            (is_direct && direct == CHANGE_HISTORY_MAX_DIRECT)) {
             h->older_count++;
             continue;
         }
-        enum err e = read_change(&old, root, id != NULL ? id : ids[i], id != NULL, c, &text);
+        enum err e = read_change(&old, root, name, id != NULL, c, &text);
         if (e == ERR_NONE) {
-            c->running = c->entry->status[0] == '\0' && journal_is_locked(root, c->entry->id);
+            c->running =
+                (is_direct || c->entry->status[0] == '\0') && journal_is_locked(root, c->entry->id);
             c->listed = id != NULL ||
                         (c->entry->parent[0] == '\0' &&
                          (cluster_id == NULL || strcmp(cluster_id, c->entry->cluster_id) == 0));
-            listed += c->listed;
+            *(is_direct ? &direct : &listed) += c->listed;
             h->count++;
         } else if (id != NULL || e != ERR_CORRUPT) { /* An incomplete plan has sent nothing. */
             h->error = text;
@@ -88,7 +92,7 @@ void change_history_free(struct change_history *h)
 
 const char *change_status(const struct change *c)
 {
-    return c->entry->status[0] != '\0' ? c->entry->status : c->running ? "running" : "interrupted";
+    return c->running ? "running" : c->entry->status[0] != '\0' ? c->entry->status : "interrupted";
 }
 
 const char *change_undo_obstacle(const struct change *c)

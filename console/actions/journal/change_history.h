@@ -5,7 +5,7 @@
 
 #include "console/actions/engine/journal_entry.h"
 
-enum { CHANGE_HISTORY_MAX_LISTED = 100 };
+enum { CHANGE_HISTORY_MAX_LISTED = 100, CHANGE_HISTORY_MAX_DIRECT = 20 };
 
 struct change {
     struct journal_entry *entry; /* Without rows and omissions, unless one id was requested. */

@@ -32,7 +32,7 @@ struct journal {
      * journal. This is the id of the last such action, kept to avoid marking it twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
     char root[JOURNAL_PATH_BYTES];
-    int procedure_fd; /* -1 unless a procedure is open. */
+    int procedure_fd; /* -1 unless a procedure or a direct write is open. */
     char procedure_id[ACTION_ENTRY_ID_BYTES];
     json_t *procedure; /* The fields that its audit lines share, or NULL. */
 };
@@ -177,7 +177,7 @@ static json_t *row_of(const struct action *a, const struct action_row *row)
 
 static enum err write_plan(struct journal *l, const struct action *a, struct err_text *text)
 {
-    RETURN_IF_ERROR(journal_create(l->root, l->id, &l->plan_fd, text));
+    RETURN_IF_ERROR(journal_create(l->root, false, l->id, &l->plan_fd, text));
     RETURN_IF_ERROR(journal_append_unsynced(l->plan_fd, head_of(l, a), l->id, text));
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         RETURN_IF_ERROR(journal_append_unsynced(l->plan_fd, row_of(a, row), l->id, text));
@@ -185,9 +185,26 @@ static enum err write_plan(struct journal *l, const struct action *a, struct err
     return journal_append(l->plan_fd, json_pack("{si}", "planned", a->plan.row_count), l->id, text);
 }
 
+/* Adds an empty step to the entry `id`, which thereby becomes the last change again. */
+static enum err mark_resumed(const struct journal *l, const char *id, struct err_text *text)
+{
+    char step[ACTION_ENTRY_ID_BYTES];
+    int fd = -1;
+    RETURN_IF_ERROR(journal_create(l->root, false, step, &fd, text));
+    json_t *head =
+        json_pack("{ss ss ss si}", "plan", step, "parent", id, "initial_status", "done", "rows", 0);
+    enum err e = journal_append_unsynced(fd, head, step, text);
+    if (e == ERR_NONE) {
+        e = journal_append(fd, json_pack("{si}", "planned", 0), step, text);
+    }
+    close(fd);
+    return e;
+}
+
 static enum err reopen_plan(struct journal *l, const char *id, struct err_text *text)
 {
     RETURN_IF_ERROR(journal_reopen(l->root, id, &l->plan_fd, text));
+    RETURN_IF_ERROR(mark_resumed(l, id, text));
     snprintf(l->id, sizeof l->id, "%s", id);
     json_t *o = new_event_line("resumed", id);
     journal_set(o, "resumed_ms", json_integer(clock_ms()));
@@ -337,12 +354,12 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
     return ERR_NONE;
 }
 
-static enum err audit_without_plan(const struct journal *l, json_t *change, const char *title,
-                                   const char *result, struct err_text *text)
+enum err journal_audit_step(struct journal *l, const char *title, const char *result,
+                            struct err_text *text)
 {
-    const char *cluster_id = JSON_TEXT(change, "cluster_id");
+    const char *cluster_id = JSON_TEXT(l->procedure, "cluster_id");
     json_t *o = new_event_line("event", result == NULL ? "request" : "response");
-    json_object_update(o, change);
+    json_object_update(o, l->procedure);
     journal_set(o, "title", json_text_encode(title));
     journal_set(o, "result", json_text_encode(result));
     RETURN_IF_ERROR(append_audit(l, o, text));
@@ -351,46 +368,35 @@ static enum err audit_without_plan(const struct journal *l, json_t *change, cons
     return ERR_NONE;
 }
 
-static enum err write_produce_audit(const char *cluster_id, const char *bootstrap, const char *what,
-                                    const char *result, struct journal *l, struct err_text *text)
-{
-    json_auto_t *change = describe_change("produce", cluster_id, bootstrap);
-    RETURN_IF_ERROR(journal_root(l->root, text));
-    RETURN_IF_ERROR(journal_create_dirs(l->root, text));
-    return audit_without_plan(l, change, what, result, text);
-}
-
-enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
-                               const char *result, struct err_text *text)
-{
-    struct journal *l = journal_new();
-    enum err e = write_produce_audit(cluster_id, bootstrap, what, result, l, text);
-    journal_free(l);
-    return e;
-}
-
 const char *journal_procedure_id(const struct journal *l)
 {
     return l->procedure == NULL ? NULL : l->procedure_id;
 }
 
-enum err journal_begin_procedure(struct journal *l, const char *kind, const char *title,
-                                 const char *cluster_id, const char *bootstrap,
-                                 struct err_text *text)
+static enum err begin_without_plan(struct journal *l, const struct journal_change *change,
+                                   bool is_direct, struct err_text *text)
 {
     ASSERT(l->procedure_fd < 0);
     RETURN_IF_ERROR(journal_root(l->root, text));
     RETURN_IF_ERROR(journal_create_dirs(l->root, text));
-    RETURN_IF_ERROR(journal_create(l->root, l->procedure_id, &l->procedure_fd, text));
-    l->procedure = describe_change(kind, cluster_id, bootstrap);
+    RETURN_IF_ERROR(journal_create(l->root, is_direct, l->procedure_id, &l->procedure_fd, text));
+    l->procedure = describe_change(change->kind, change->cluster_id, change->bootstrap);
     json_t *head = new_event_line("plan", l->procedure_id);
     json_object_update(head, l->procedure);
-    journal_set(head, "title", json_text_encode(title));
-    journal_set(head, "procedure", json_true());
-    journal_set(head, "irreversible_reason", json_string("its steps cannot be reversed"));
+    journal_set(head, "title", json_text_encode(change->title));
+    journal_set(head, "procedure", json_boolean(!is_direct));
+    /* Without a status, a killed write would be offered for resuming. */
+    journal_set(head, "initial_status", json_string(is_direct ? "unknown" : ""));
+    journal_set(head, "irreversible_reason", json_text_encode(change->irreversible));
     journal_set(head, "rows", json_integer(0));
     journal_set(l->procedure, "id", json_string(l->procedure_id));
     return journal_append_unsynced(l->procedure_fd, head, l->procedure_id, text);
+}
+
+enum err journal_begin_procedure(struct journal *l, const struct journal_change *change,
+                                 struct err_text *text)
+{
+    return begin_without_plan(l, change, false, text);
 }
 
 enum err journal_resume_procedure(struct journal *l, const struct journal_entry *entry,
@@ -402,7 +408,7 @@ enum err journal_resume_procedure(struct journal *l, const struct journal_entry 
     snprintf(l->procedure_id, sizeof l->procedure_id, "%s", entry->id);
     l->procedure = describe_change(entry->kind, entry->cluster_id, bootstrap);
     journal_set(l->procedure, "id", json_string(l->procedure_id));
-    return ERR_NONE;
+    return mark_resumed(l, entry->id, text);
 }
 
 enum err journal_write_note(struct journal *l, json_t *note, struct err_text *text)
@@ -414,17 +420,44 @@ enum err journal_write_note(struct journal *l, json_t *note, struct err_text *te
     return journal_append(l->procedure_fd, o, l->procedure_id, text);
 }
 
-enum err journal_audit_step(struct journal *l, const char *title, const char *result,
-                            struct err_text *text)
-{
-    return audit_without_plan(l, l->procedure, title, result, text);
-}
-
-enum err journal_end_procedure(struct journal *l, struct err_text *text)
+enum err journal_end_procedure(struct journal *l, const char *status, struct err_text *text)
 {
     json_t *o = new_event_line("ended", l->procedure_id);
-    journal_set(o, "end", json_string("done"));
+    journal_set(o, "end", json_string(status));
     return journal_append(l->procedure_fd, o, l->procedure_id, text);
+}
+
+struct journal *journal_begin_direct(const struct journal_change *change, struct err_text *text)
+{
+    struct journal *l = journal_new();
+    if (begin_without_plan(l, change, true, text) != ERR_NONE ||
+        journal_write_note(l, json_null(), text) != ERR_NONE) {
+        journal_free(l);
+        return NULL;
+    }
+    if (journal_audit_step(l, change->title, NULL, text) != ERR_NONE) {
+        journal_end_direct(l, ACTION_NOT_SENT, change->title);
+        return NULL;
+    }
+    return l;
+}
+
+void journal_end_direct(struct journal *l, enum action_result result, const char *summary)
+{
+    static const struct {
+        const char *status;
+        const char *audited;
+    } names[] = {[ACTION_DONE] = {"done", "done"},
+                 [ACTION_PARTIAL] = {"partly done", "partial"},
+                 [ACTION_REJECTED] = {JOURNAL_CHANGED_NOTHING, "rejected"},
+                 [ACTION_NOT_SENT] = {JOURNAL_CHANGED_NOTHING, "not sent"},
+                 [ACTION_UNKNOWN] = {"unknown", "unknown"}};
+    struct err_text text;
+    if (l != NULL && (journal_end_procedure(l, names[result].status, &text) != ERR_NONE ||
+                      journal_audit_step(l, summary, names[result].audited, &text) != ERR_NONE)) {
+        syslog(LOG_ERR, "%s: %s", TEXT_SAFE(summary), text.text);
+    }
+    journal_free(l);
 }
 
 static const char *result_of(const struct action_response *response)
@@ -598,7 +631,7 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
     int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &arena, &ids) : 0;
     for (int i = 0, scanned = 0; i < count; i++) {
         struct journal_entry *r = NULL;
-        if (found == NULL && scanned < MAX_SCANNED_ENTRIES &&
+        if (found == NULL && scanned < MAX_SCANNED_ENTRIES && !journal_is_direct(ids[i]) &&
             journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
             scanned += r->parent[0] == '\0';
             if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
@@ -667,32 +700,38 @@ struct journal_entry *journal_find_in_effect(struct journal *l, const char *clus
     return find_newest(l, &wanted, is_in_effect);
 }
 
-static bool may_have_changed(const struct journal_entry *r)
+static const char *select_possible_change(const char *id, const struct journal_entry *r)
 {
-    return strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
+    if (r == NULL) {
+        return id;
+    }
+    return str_equal(r->status, JOURNAL_CHANGED_NOTHING) ? NULL
+           : r->parent[0] != '\0'                        ? r->parent
+                                                         : id;
 }
 
-static bool has_no_status(const struct journal_entry *r)
+static const char *select_unfinished(const char *id, const struct journal_entry *r)
 {
-    return r->status[0] == '\0';
+    return r != NULL && is_unfinished(r, NULL) ? id : NULL;
 }
 
-/* Resolves the alias "last" in `id` to the id of the newest action that matches. If there is no
- * such action, `id` remains "last". */
-static void find_last(const struct journal *l, bool (*matches)(const struct journal_entry *r),
-                      char id[ACTION_ENTRY_ID_BYTES])
+/* Stores in `id` the first id that `choose` returns for the newest `limit` entries, if any. It
+ * receives NULL for an unreadable entry. */
+static void find_last(const struct journal *l,
+                      const char *(*choose)(const char *id, const struct journal_entry *r),
+                      int limit, char id[ACTION_ENTRY_ID_BYTES])
 {
     LOCAL_ARENA(arena);
     char **ids = NULL;
     bool found = false;
     int count = journal_list(l->root, &arena, &ids);
-    for (int i = 0; i < count; i++) {
+    for (int i = 0; i < MIN(count, limit) && !found; i++) {
         struct journal_entry *r = NULL;
-        if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = matches(r) && r->parent[0] == '\0';
-            snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
-            journal_entry_free(r);
-        }
+        enum err e = journal_read(l->root, ids[i], &r, NULL);
+        const char *chosen = choose(ids[i], e == ERR_NONE ? r : NULL);
+        found = chosen != NULL;
+        snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", text_or(chosen, "last"));
+        journal_entry_free(r);
     }
 }
 
@@ -703,7 +742,7 @@ const char *journal_resolve_unfinished(struct journal *l, const char *id,
         return id;
     }
     snprintf(out, ACTION_ENTRY_ID_BYTES, "last");
-    find_last(l, has_no_status, out);
+    find_last(l, select_unfinished, INT_MAX, out);
     return out;
 }
 
@@ -714,7 +753,8 @@ enum err journal_load(struct journal *l, const char *id, struct journal_entry **
     RETURN_IF_ERROR(journal_root(l->root, text));
     snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
     if (strcmp(id, "last") == 0) {
-        find_last(l, may_have_changed, name);
+        /* Beyond this limit, a newer change may have been pruned. */
+        find_last(l, select_possible_change, JOURNAL_MAX_PLANS, name);
     }
     return journal_read(l->root, name, out, text);
 }

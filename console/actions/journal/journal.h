@@ -34,16 +34,25 @@ void journal_write_response(struct journal *l, const struct action *a,
 /* Records the action's final status in the journal if it has finished or needed no changes. */
 void journal_write_outcome(struct journal *l, const struct action *a);
 
-/* Writes an audit line for produced records, which have no plan. `result` is NULL before the first
- * request, and the outcome after the last. `what` must not contain record contents. */
-enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
-                               const char *result, struct err_text *text);
+/* A change that has no plan, and so cannot be undone. No text may contain record contents. */
+struct journal_change {
+    const char *kind;
+    const char *title;
+    const char *irreversible; /* Why it cannot be undone. */
+    const char *cluster_id;
+    const char *bootstrap;
+};
+
+/* Journals and audits a direct write, such as producing records, before it starts. Its status is
+ * "unknown" until it ends. Returns NULL and sets `text` on failure; the write must not be made. */
+struct journal *journal_begin_direct(const struct journal_change *change, struct err_text *text);
+/* Records the outcome and frees `l`, which may be NULL. An error goes to syslog. */
+void journal_end_direct(struct journal *l, enum action_result result, const char *summary);
 
 /* A procedure, such as a rolling restart, is an entry without planned changes. Its owner keeps its
  * state in notes. Until `l` is freed, each action written through `l` is one of its steps, and is
  * neither listed nor offered for resuming by itself. These functions set `text` on failure. */
-enum err journal_begin_procedure(struct journal *l, const char *kind, const char *title,
-                                 const char *cluster_id, const char *bootstrap,
+enum err journal_begin_procedure(struct journal *l, const struct journal_change *change,
                                  struct err_text *text);
 /* Returns ERR_BUSY if another process is running it. */
 enum err journal_resume_procedure(struct journal *l, const struct journal_entry *entry,
@@ -52,10 +61,10 @@ enum err journal_resume_procedure(struct journal *l, const struct journal_entry 
 const char *journal_procedure_id(const struct journal *l);
 /* Appends and syncs `note`, and takes ownership of it. */
 enum err journal_write_note(struct journal *l, struct json_t *note, struct err_text *text);
-/* Writes an audit line for a step that is not an action, like journal_audit_produce(). */
+/* Writes an audit line for a step that is not an action. `result` is NULL before the step. */
 enum err journal_audit_step(struct journal *l, const char *title, const char *result,
                             struct err_text *text);
-enum err journal_end_procedure(struct journal *l, struct err_text *text);
+enum err journal_end_procedure(struct journal *l, const char *status, struct err_text *text);
 /* Replaces `id` with that of the next older step of `procedure` that is of `kind`, is for `broker`,
  * and has not been undone. An empty `id` starts at the newest. Returns false if there is none. */
 bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
@@ -63,9 +72,9 @@ bool journal_previous_step(struct journal *l, const char *procedure, const char 
 /* Returns the cluster's newest interrupted procedure, or NULL. */
 struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const char *cluster_id);
 
-/* Loads the past action `id` from the journal. The id "last" selects the newest action that may
- * have changed the cluster. On failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or
- * ERR_CORRUPT. */
+/* Loads the past action `id` from the journal. The id "last" selects the change that was started or
+ * resumed last, even if it is unreadable, unless it is known to have changed nothing. On failure,
+ * sets `text` and returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT. */
 enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
                       struct err_text *text);
 /* For resuming and forgetting: resolves "last" to the newest unfinished action, if there is one.

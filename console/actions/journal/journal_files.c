@@ -9,6 +9,8 @@
 #include "console/model/clock.h"
 #include "console/model/json_strings.h"
 
+#define DIRECT_SUFFIX "w"
+enum { IDS_PER_SECOND = 100 };
 enum { MAX_FILE_BYTES = 256 << 20, MAX_ROWS = 10000000, TRIES = 100 };
 
 void journal_set(json_t *o, const char *name, json_t *value)
@@ -133,22 +135,32 @@ enum err journal_append(int fd, json_t *line, const char *path, struct err_text 
     return e;
 }
 
-/* Returns the timestamp to use in a new action's id. It is never earlier than that of the `newest`
- * existing id, so ids sort in creation order even if the clock was set back. */
-static time_t next_time(const char *newest)
+/* Returns the number of a new id: its Unix time times IDS_PER_SECOND, plus a sequence number. It
+ * exceeds that of the `newest` id, so ids sort in creation order even if the clock was set back. */
+static int64_t next_id_number(const char *newest)
 {
     struct tm utc = {0};
-    time_t now = (time_t)(clock_ms() / 1000);
-    time_t last = strptime(newest, "%Y%m%d-%H%M%S", &utc) == NULL ? 0 : timegm(&utc);
-    return last > now ? last + 1 : now;
+    int64_t now = clock_ms() / 1000 * IDS_PER_SECOND;
+    const char *sequence = strptime(newest, "%Y%m%d-%H%M%S-", &utc);
+    int64_t last =
+        sequence == NULL ? 0 : (int64_t)timegm(&utc) * IDS_PER_SECOND + strtol(sequence, NULL, 10);
+    return MAX(now, last + 1);
 }
 
-/* Deletes the journal files of the oldest actions to enforce the retention limit. Frees `ids`. */
+bool journal_is_direct(const char *id)
+{
+    return strstr(id, DIRECT_SUFFIX) != NULL;
+}
+
+/* Deletes the oldest entries. Direct writes count separately, so that a script that produces in a
+ * loop does not displace the changes that can be undone. */
 static void prune(const char *root, char **ids, int count)
 {
     char path[JOURNAL_PATH_BYTES];
-    for (int i = JOURNAL_MAX_PLANS; i < count; i++) {
-        if (!journal_is_locked(root, ids[i])) {
+    int seen[2] = {0};
+    for (int i = 0; i < count; i++) {
+        if (seen[journal_is_direct(ids[i])]++ >= JOURNAL_MAX_PLANS &&
+            !journal_is_locked(root, ids[i])) {
             plan_path(root, ids[i], path);
             unlink(path);
         }
@@ -168,20 +180,21 @@ static enum err sync_folder(const char *root, struct err_text *text)
     return e;
 }
 
-enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
+enum err journal_create(const char *root, bool is_direct, char id[ACTION_ENTRY_ID_BYTES], int *fd,
                         struct err_text *text)
 {
     char path[JOURNAL_PATH_BYTES];
     LOCAL_ARENA(arena);
     char **ids = NULL;
     int count = journal_list(root, &arena, &ids);
-    time_t seconds = next_time(count == 0 ? "" : ids[0]);
-    struct tm utc;
-    gmtime_r(&seconds, &utc);
+    int64_t first = next_id_number(count == 0 ? "" : ids[0]);
     prune(root, ids, count);
-    for (int i = 0; i < TRIES; i++) {
+    for (int64_t number = first; number < first + TRIES; number++) {
+        struct tm utc;
+        gmtime_r(&(time_t){number / IDS_PER_SECOND}, &utc);
         size_t size = strftime(id, ACTION_ENTRY_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
-        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d", i);
+        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d%s", (int)(number % IDS_PER_SECOND),
+                 is_direct ? DIRECT_SUFFIX : "");
         plan_path(root, id, path);
         *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (*fd >= 0) {
@@ -351,6 +364,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->title = string_of(&r->arena, o, "title");
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
     r->user = string_of(&r->arena, o, "user");
+    r->status = string_of(&r->arena, o, "initial_status");
     r->parent = string_of(&r->arena, o, "parent");
     r->undoes = string_of(&r->arena, o, "undoes");
     r->is_procedure = json_is_true(json_object_get(o, "procedure"));
@@ -445,6 +459,9 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     plan_path(root, id, path);
     char *data =
         strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES ? NULL : read_file(path);
+    if (data == NULL && strchr(id, '/') == NULL && journal_file_bytes(root, id) >= 0) {
+        return ERR_FAIL(text, ERR_IO, "cannot read the journal entry %.300s", path);
+    }
     if (data == NULL) {
         return ERR_FAIL(
             text, ERR_NOT_FOUND,
@@ -462,7 +479,8 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     mem_free(data);
     if (r->rows == NULL || !planned || r->row_count != expected_rows) {
         err_set(text,
-                "the journal entry for action %s is incomplete; nothing was sent to the cluster",
+                "the journal entry for action %s is incomplete: either the file is damaged, or "
+                "nothing was sent to the cluster",
                 id);
         journal_entry_free(r);
         return ERR_CORRUPT;

@@ -16,10 +16,12 @@ enum err journal_create_dirs(const char *root, struct err_text *text);
 enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text);
 /* Like journal_append(), but without the fsync. */
 enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
-/* Creates and locks the journal file for a new action, and stores its unique id in `id`. Old files
- * are deleted so that only the newest JOURNAL_MAX_PLANS remain. */
-enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
+/* Creates and locks the journal file for a new entry, and stores its id in `id`. The id sorts after
+ * all earlier ones. The newest JOURNAL_MAX_PLANS direct writes are kept, and as many others. */
+enum err journal_create(const char *root, bool is_direct, char id[ACTION_ENTRY_ID_BYTES], int *fd,
                         struct err_text *text);
+/* Returns true if `id` is that of a direct write; see journal_begin_direct(). */
+bool journal_is_direct(const char *id);
 /* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
 enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text);
 bool journal_is_locked(const char *root, const char *id);

@@ -11,17 +11,22 @@ static enum err load_entry(struct action_spec *spec, struct err_text *text)
     const char *id = undo ? spec->args[0]
                           : journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
     enum err e = journal_load(spec->journal, id, &entry, text);
+    bool undoes_last = undo && strcmp(id, "last") == 0;
     /* Repeating the command must neither apply the change again nor undo an older one unasked. */
-    if (e == ERR_NONE && undo && strcmp(id, "last") == 0 && entry->undoes[0] != '\0') {
-        err_set(text,
-                "the last change is itself an undo; to choose an earlier one, see: barnabas change "
-                "list; to reverse the undo, run: barnabas change undo %s",
-                entry->id);
-        journal_entry_free(entry);
-        return ERR_UNSUPPORTED;
+    if (e == ERR_NONE && undoes_last && entry->undoes[0] != '\0') {
+        e = ERR_FAIL(
+            text, ERR_UNSUPPORTED,
+            "the last change is itself an undo; to reverse it, run: barnabas change undo %s",
+            entry->id);
+    } else if (e == ERR_NONE) {
+        e = action_spec_replay(spec, entry, undo, text);
     }
-    if (e == ERR_NONE && (e = action_spec_replay(spec, entry, undo, text)) != ERR_NONE) {
+    if (e != ERR_NONE) {
         journal_entry_free(entry);
+    }
+    if (e != ERR_NONE && e != ERR_NOT_FOUND && undoes_last) {
+        text_add(text->text,
+                 "; to undo an earlier change, give its id from `barnabas change list`");
     }
     return e;
 }

@@ -487,7 +487,7 @@ static void test_incomplete_files(void **state)
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
-        assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+        assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
         assert_int_equal(write(fd, lines[i], strlen(lines[i])), (int)strlen(lines[i]));
         close(fd);
         assert_int_equal(journal_load(journal, id, &r, &why), ERR_CORRUPT);
@@ -506,7 +506,7 @@ static void test_excessive_row_count(void **state)
     int fd = -1;
     struct journal_entry *r = NULL;
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
     dprintf(fd, "{\"plan\":\"x\",\"rows\":10000001}\n");
     for (int i = 0; i < 20000; i++) {
         dprintf(fd, "{\"row\":%d}\n", i);
@@ -525,7 +525,7 @@ static void test_append_after_torn_line(void **state)
     int fd = -1;
     struct journal_entry *r = NULL;
     assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
     assert_int_equal(write(fd, torn, sizeof torn - 1), (int)sizeof torn - 1);
     assert_int_equal(journal_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
     close(fd);
@@ -545,7 +545,7 @@ static void test_ids_increase_when_clock_goes_back(void **state)
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
         clock_freeze(clocks[i]);
-        assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+        assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
         close(fd);
         assert_true(strcmp(id, last) > 0);
         snprintf(last, sizeof last, "%s", id);
