@@ -1,6 +1,7 @@
 pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
@@ -30,7 +31,7 @@ module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig:
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
 module(console_records FOLDERS records USES console_cluster console_protobuf
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL ${JQ_LIBRARY} m)
+  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::ZLIB ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
 module(console_kinds FOLDERS actions/kinds USES console_journal regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)

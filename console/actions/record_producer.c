@@ -2,7 +2,6 @@
 
 #include <uv.h>
 
-#include "common/base/murmur2.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
@@ -44,6 +43,7 @@ struct record_producer {
     char source[TEXT_MAX];
     int64_t producer_id;
     int16_t producer_epoch;
+    enum partitioner partitioner;
     bool keeps_timestamps;
     struct partition_queue *queues;
     int32_t partition_count;
@@ -156,11 +156,10 @@ static void assign_partitions(struct record_producer *p)
     for (size_t i = p->count; i-- > 0;) {
         struct message *m = &p->messages[i];
         if (m->partition == ANY_PARTITION) {
-            m->partition =
-                m->key.raw.size < 0
-                    ? keyless
-                    : (int32_t)(murmur2(m->key.raw.data, (size_t)m->key.raw.size) & INT32_MAX) %
-                          p->partition_count;
+            m->partition = m->key.raw.size < 0
+                               ? keyless
+                               : (int32_t)(partitioner_hash(p->partitioner, m->key.raw) %
+                                           (uint32_t)p->partition_count);
         } else if (m->partition >= p->partition_count) {
             err_set(&p->result.error,
                     "partition %d does not exist: the topic's last partition is %d",
@@ -376,6 +375,11 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
     uv_update_time(p->timer.loop);
     p->deadline_ms = uv_now(p->timer.loop) + (uint64_t)p->client.retry_ms;
     proceed(p);
+}
+
+void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner)
+{
+    p->partitioner = partitioner;
 }
 
 void record_producer_keep_timestamps(struct record_producer *p)

@@ -5,8 +5,7 @@
  * and offsets, never contents. */
 #pragma once
 
-#include "console/model/text_format.h"
-#include "console/records/message.h"
+#include "console/records/partitioner.h"
 
 struct record_producer;
 struct target;
@@ -38,6 +37,8 @@ void record_producer_free(struct record_producer *p);
 void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
                           void (*done)(void *ctx), void *ctx);
 const struct produce_result *record_producer_result(const struct record_producer *p);
+/* Selects the hash for keys; the default is murmur2. */
+void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner);
 /* Makes the producer send each record's timestamp instead of the current time. */
 void record_producer_keep_timestamps(struct record_producer *p);
 /* For the audit log: names the origin of copied records, and notes that the caller stopped early.

@@ -235,7 +235,7 @@ static const struct command commands[] = {
      "produce one record per argument, or else per line of standard input",
      .run = topic_produce_run, .prompt = record_commands_produce, .access = COMMAND_WRITES,
      .options = "partition key value header key-separator tombstone input-format keep-partitions "
-                "new-timestamps dry-run confirm",
+                "partitioner new-timestamps dry-run confirm",
      .example = "orders --key 1042 paid"},
     {"topic copy", "TOPIC[-PARTITION] DESTINATION",
      "copy committed records, such as those of a dead-letter topic, into the topic DESTINATION, "
@@ -243,7 +243,7 @@ static const struct command commands[] = {
      .run = topic_copy_run, .prompt = copy_advice_show, .prepare = topic_copy_prepare,
      .access = COMMAND_WRITES,
      .options = "from to partition key value header text jq limit to-context keep-partitions "
-                "new-timestamps rate continue dry-run confirm " PROTO_OPTIONS,
+                "partitioner new-timestamps rate continue dry-run confirm " PROTO_OPTIONS,
      .example = "orders.dlq orders --from 2h --rate 500 --dry-run"},
 
     {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",

@@ -28,9 +28,9 @@ static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
             json_array_append_new(copied, json_pack("[iI]", p.index, (json_int_t)p.offset));
         }
     }
-    return json_pack("{sI sI sI so so}", "identity", (json_int_t)c->identity, "from",
+    return json_pack("{sI sI sI so so ss}", "identity", (json_int_t)c->identity, "from",
                      (json_int_t)q->from.value, "to", (json_int_t)q->to.value, "ranges", ranges,
-                     "copied", copied);
+                     "copied", copied, "partitioner", partitioner_name(c->partitioner));
 }
 
 /* Writes the start of a new file's path, and deletes the oldest files of abandoned copies. */
@@ -83,9 +83,12 @@ static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
     json_int_t identity = 0;
     json_int_t first = 0;
     json_int_t second = 0;
-    if (json_unpack(document, "{sI sI sI so so}", "identity", &identity, "from", &first, "to",
-                    &second, "ranges", &ranges, "copied", &copied) != 0 ||
-        json_array_size(ranges) == 0) {
+    const char *partitioner =
+        partitioner_name(PARTITIONER_MURMUR2); /* Release 0.10.0 had no other. */
+    if (json_unpack(document, "{sI sI sI so so s?s}", "identity", &identity, "from", &first, "to",
+                    &second, "ranges", &ranges, "copied", &copied, "partitioner",
+                    &partitioner) != 0 ||
+        !partitioner_parse(partitioner, &c->partitioner) || json_array_size(ranges) == 0) {
         return false;
     }
     c->identity = (uint32_t)identity;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/model/state_directory.h"
+#include "console/records/partitioner.h"
 #include "console/records/query.h"
 
 struct record_position {
@@ -15,6 +16,7 @@ struct copy_checkpoint {
     uint32_t identity; /* A checksum of the topics' ids and of the options that select records. */
     struct offset_range *ranges; /* One for each selected partition. */
     int range_count;
+    enum partitioner partitioner;
     /* Records within `ranges` that have been copied. They arise when one partition of the
      * destination fails while the others succeed. */
     struct record_position *copied;

@@ -4,6 +4,7 @@
 #include "common/wire/messages/describe_configs.h"
 #include "console/actions/record_producer.h"
 #include "console/model/clock.h"
+#include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 
 static char *config_value(const struct describe_configs_response_result *topic, const char *name,
@@ -97,4 +98,52 @@ bool destination_accepts(struct destination *d, const struct message *m, struct 
         return true;
     }
     return false;
+}
+
+bool destination_parse_partitioner(const struct record_options *r, int32_t partition,
+                                   struct partitioner_choice *choice, struct err_text *error)
+{
+    if (r->partitioner != NULL && (r->keep_partitions || partition != ANY_PARTITION)) {
+        return ERR_FAIL(
+            error, false,
+            "--partitioner cannot be combined with --keep-partitions or a destination partition");
+    }
+    if (r->keep_partitions) {
+        choice->partitioner = PARTITIONER_KEEP;
+    } else if (r->partitioner == NULL) {
+        return true;
+    } else if (!partitioner_parse(r->partitioner, &choice->partitioner) ||
+               choice->partitioner == PARTITIONER_KEEP) {
+        return ERR_FAIL(error, false,
+                        "--partitioner %.80s: expected murmur2, crc32, fnv1a or fnv1a-masked",
+                        r->partitioner);
+    }
+    text_add(choice->text, "partitioner: %s, as requested", partitioner_name(choice->partitioner));
+    return true;
+}
+
+static void on_keys_scanned(void *session)
+{
+    session_stop(session);
+}
+
+struct key_scan *destination_scan_keys(struct session *session, const struct options *o,
+                                       const char *topic)
+{
+    uv_update_time(&session->loop); /* The caller may have waited for its input. */
+    struct key_scan *scan =
+        key_scan_new(&session->loop, &o->target, topic, o->timeout_ms, on_keys_scanned, session);
+    while (!scan->is_finished) {
+        session_run(session);
+    }
+    return scan;
+}
+
+void destination_print_partitioner(const struct options *o, const struct partitioner_choice *choice)
+{
+    if (choice->verdict != PARTITIONER_DECIDED) {
+        PRINT_ERROR("warning: %s; --partitioner selects another", TEXT_SAFE(choice->text));
+    } else if (o->dry_run && choice->text[0] != '\0') {
+        PRINT_ERROR("%s", TEXT_SAFE(choice->text));
+    }
 }

@@ -356,6 +356,10 @@ static const struct option_row rows[] = {
      OFFSET(records.to_context)},
     {"keep-partitions", 0, NULL, "keep each record's partition number instead of hashing its key",
      OFFSET(records.keep_partitions)},
+    {"partitioner", 0, "NAME",
+     "the hash for keys: murmur2 (Java), crc32 (librdkafka), fnv1a (Sarama) or fnv1a-masked "
+     "(default: detected from recent keys)",
+     OFFSET(records.partitioner)},
     {"new-timestamps", 0, NULL, "give the records the current time instead of their own timestamps",
      OFFSET(records.new_timestamps)},
     {"rate", 0, "COUNT|SIZE", "the most records, such as 500, or bytes, such as 10MB, per second",

@@ -29,6 +29,7 @@ struct record_options {
     const char *input_format;
     const char *to_context;
     const char *resume;
+    const char *partitioner;
     int64_t rate; /* Records or bytes per second; 0 for no limit. */
     bool rate_is_bytes;
     bool keep_partitions;

@@ -2,7 +2,7 @@
 
 #include "console/actions/record_producer.h"
 #include "console/app/registry_session.h"
-#include "console/records/scanner.h"
+#include "console/records/key_scan.h"
 
 enum { REDRAW_MS = 100 };
 
@@ -91,16 +91,39 @@ static void update_scan(struct record_session *s)
     }
 }
 
+static struct partitioner_choice choose_partitioner(const struct record_session *s)
+{
+    return s->outgoing_keys == NULL ? (struct partitioner_choice){0}
+                                    : partitioner_choose(&s->outgoing_keys->sample, NULL);
+}
+
 static void on_produced(void *ctx)
 {
     struct record_session *s = ctx;
     bool produced = record_producer_result(s->producer)->produced > 0;
-    ui_set_message(s->ui, produced ? STYLE_GOOD : STYLE_CRITICAL, "%s",
-                   record_producer_describe(s->producer, TEXT_BUFFER));
+    struct partitioner_choice choice = choose_partitioner(s);
+    bool is_doubtful = produced && choice.verdict != PARTITIONER_DECIDED;
+    ui_set_message(s->ui,
+                   is_doubtful ? STYLE_WARNING
+                   : produced  ? STYLE_GOOD
+                               : STYLE_CRITICAL,
+                   "%s%s", record_producer_describe(s->producer, TEXT_BUFFER),
+                   is_doubtful ? "; its producers may put this key elsewhere" : "");
+    RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
     s->ui->bell = s->ui->bell || !produced;
     RELEASE_AND_NULL(record_producer_free, s->producer);
     MEM_FREE_AND_NULL(s->ui->outgoing);
     s->changed(s->ctx);
+}
+
+static void produce(void *ctx)
+{
+    struct record_session *s = ctx;
+    s->producer =
+        record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic, s->timeout_ms, NULL);
+    ASSERT(s->producer != NULL);
+    record_producer_set_partitioner(s->producer, choose_partitioner(s).partitioner);
+    record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
 }
 
 void record_session_start(struct record_session *s, uv_loop_t *loop)
@@ -116,18 +139,22 @@ void record_session_update(struct record_session *s)
     key_session_update(s);
     schema_session_update(s);
     registry_session_update(s);
-    if (s->ui->outgoing != NULL && s->producer == NULL) {
-        s->producer = record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
-                                          s->timeout_ms, NULL);
-        ASSERT(s->producer != NULL);
-        record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
+    const struct message *m = s->ui->outgoing;
+    if (m == NULL || s->producer != NULL || s->outgoing_keys != NULL) {
+        return;
+    }
+    if (m->partition == ANY_PARTITION && m->key.raw.size >= 0) {
+        s->outgoing_keys = key_scan_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
+                                        s->timeout_ms, produce, s);
+    } else {
+        produce(s);
     }
 }
 
 bool record_session_is_idle(const struct record_session *s)
 {
-    return s->producer == NULL && s->keys.scanner == NULL && s->schemas.decoder == NULL &&
-           registry_session_is_idle(s->registry) &&
+    return s->producer == NULL && s->outgoing_keys == NULL && s->keys.scanner == NULL &&
+           s->schemas.decoder == NULL && registry_session_is_idle(s->registry) &&
            (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
@@ -140,7 +167,10 @@ void record_session_stop(struct record_session *s)
     if (s->producer != NULL) {
         fprintf(stderr, "barnabas: closed while producing. %s\n",
                 record_producer_describe(s->producer, TEXT_BUFFER));
+    } else if (s->outgoing_keys != NULL) {
+        fprintf(stderr, "barnabas: closed before the record was produced\n");
     }
+    key_scan_free(s->outgoing_keys);
     record_producer_free(s->producer);
     uv_close((uv_handle_t *)&s->redraw, NULL);
 }

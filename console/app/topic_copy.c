@@ -21,7 +21,7 @@
 #include "console/cluster/identify_contexts.h"
 #include "console/model/json_strings.h"
 #include "console/model/meter.h"
-#include "console/records/scanner.h"
+#include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 
 enum { CHUNK_BYTES = 8 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };
@@ -53,6 +53,7 @@ struct copy {
     struct record_producer *producer;
     struct destination destination;
     struct copy_checkpoint checkpoint;
+    struct partitioner_choice choice;
     struct chunk chunk;
     struct record_output preview;
     int64_t selected;
@@ -116,7 +117,7 @@ static struct record_position position_of(const struct copy *c, const struct mes
 /* The records without a key of one partition stay together, which keeps them in order. */
 static struct message outgoing_record(const struct copy *c, struct message m)
 {
-    if (!c->options->records.keep_partitions) {
+    if (c->choice.partitioner != PARTITIONER_KEEP) {
         m.partition = c->to.partition == ANY_PARTITION && m.key.raw.size < 0
                           ? m.partition % c->destination.client->partition_count
                           : c->to.partition;
@@ -345,6 +346,36 @@ static bool open_destination(struct copy *c)
     return true;
 }
 
+/* A resumed copy keeps its first choice, or it would split keys between two partitions. */
+static bool choose_partitioner(struct copy *c)
+{
+    const struct record_options *r = &c->options->records;
+    if (r->resume != NULL && !r->keep_partitions) {
+        const char *name = partitioner_name(c->checkpoint.partitioner);
+        if (r->partitioner != NULL && c->choice.partitioner != c->checkpoint.partitioner) {
+            return fail(
+                c, TEXT_FORMAT("the copy began with the partitioner %s; omit --partitioner", name));
+        }
+        c->choice.partitioner = c->checkpoint.partitioner;
+        text_format(c->choice.text, "partitioner: %s, as in the checkpoint", name);
+    } else if (c->choice.text[0] == '\0' && c->to.partition == ANY_PARTITION &&
+               c->destination.client->partition_count > 1) {
+        struct key_scan *to = destination_scan_keys(&c->session, &c->to_options, c->to.topic);
+        struct key_scan *from = destination_scan_keys(&c->session, c->options, c->source.topic);
+        c->choice = partitioner_choose(&to->sample, &from->sample);
+        key_scan_free(to);
+        key_scan_free(from);
+    }
+    if (c->choice.verdict == PARTITIONER_CONTRADICTED) {
+        return fail(c, TEXT_FORMAT("%.400s; choose with --partitioner or --keep-partitions",
+                                   c->choice.text));
+    }
+    destination_print_partitioner(c->options, &c->choice);
+    c->checkpoint.partitioner = c->choice.partitioner;
+    record_producer_set_partitioner(c->producer, c->choice.partitioner);
+    return !has_failed(c);
+}
+
 /* Makes the checks that need both topics, and creates the checkpoint. */
 static bool begin_copy(struct copy *c)
 {
@@ -444,7 +475,8 @@ static int run_copy(struct copy *c)
     if (signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* Under nohup, the copy continues. */
         session_catch_signal(&c->session, SIGHUP);
     }
-    bool has_begun = open_destination(c) && resolve_ranges(c) && begin_copy(c);
+    bool has_begun =
+        open_destination(c) && resolve_ranges(c) && choose_partitioner(c) && begin_copy(c);
     if (has_begun) {
         copy_records(c);
     }
@@ -462,9 +494,12 @@ static int run_copy(struct copy *c)
     }
     if (o->format == FORMAT_JSON) {
         json_auto_t *object = json_pack(
-            "{sI sI sI sI sI so so}", "selected", (json_int_t)c->selected, "copied",
+            "{sI sI sI sI sI so so so}", "selected", (json_int_t)c->selected, "copied",
             (json_int_t)r.produced, "unknown", (json_int_t)r.unknown, "aborted",
             (json_int_t)c->report.counts.aborted, "expired", (json_int_t)c->destination.expired,
+            "partitioner",
+            json_text_encode(c->choice.text[0] == '\0' ? NULL
+                                                       : partitioner_name(c->choice.partitioner)),
             "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
             json_text_encode(has_failed(c) ? c->error.text : NULL));
         json_text_print(object, stdout);
@@ -481,6 +516,7 @@ static bool parse_arguments(struct copy *c, struct err_text *error)
     c->to_options.records.partition = NULL;
     if (!topic_parse_operand(c->options, &c->source, error) ||
         !topic_parse_operand(&c->to_options, &c->to, error) ||
+        !destination_parse_partitioner(r, c->to.partition, &c->choice, error) ||
         !topic_consume_add_conditions(r, &c->source, error) ||
         (r->jq != NULL && !query_set(&c->source, "jq", r->jq, 0, error))) {
         return false;

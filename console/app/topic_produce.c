@@ -8,6 +8,7 @@
 #include "console/app/record_input.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
+#include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
@@ -19,6 +20,7 @@ struct produce {
     struct query destination;
     struct session session;
     struct record_producer *producer;
+    struct partitioner_choice choice; /* Its text is empty until the choice has been made. */
     struct record_header headers[QUERY_MAX_TERMS];
     struct message *pending; /* The records point into the arguments or the input buffer. */
     size_t pending_count;
@@ -54,12 +56,26 @@ static bool has_failed(const struct produce *p)
 
 static void flush(struct produce *p)
 {
+    record_producer_set_partitioner(p->producer, p->choice.partitioner);
     record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->session);
     session_run(&p->session);
     for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
         p->completed++;
     }
     p->pending_count = 0;
+}
+
+/* Samples the topic when the first record needs a hash. */
+static void choose_partitioner(struct produce *p, const struct message *m)
+{
+    if (p->choice.text[0] == '\0' && m->partition == ANY_PARTITION && m->key.raw.size >= 0 &&
+        record_producer_client(p->producer)->partition_count > 1) {
+        struct key_scan *scan =
+            destination_scan_keys(&p->session, p->options, p->destination.topic);
+        p->choice = partitioner_choose(&scan->sample, NULL);
+        key_scan_free(scan);
+        destination_print_partitioner(p->options, &p->choice);
+    }
 }
 
 static void add_record(struct produce *p, struct wire_bytes line)
@@ -82,6 +98,7 @@ static void add_record(struct produce *p, struct wire_bytes line)
         at += strlen(r->key_separator);
         m.value.raw = (struct wire_bytes){at, (int32_t)(line.data + line.size - at)};
     }
+    choose_partitioner(p, &m);
     if (p->options->dry_run) {
         p->completed++;
         return;
@@ -111,6 +128,9 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
         m.partition = p->destination.partition;
     } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
         e = ERR_FAIL(&error, ERR_INVALID, "--keep-partitions requires the field \"partition\"");
+    }
+    if (e == ERR_NONE) {
+        choose_partitioner(p, &m);
     }
     if (e == ERR_INVALID ||
         (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
@@ -338,7 +358,9 @@ int topic_produce_run(const struct options *o)
     struct produce p = {.options = o};
     struct err_text error;
     session_open(&p.session, NULL, NULL);
-    int status = topic_parse_operand(o, &p.destination, &error)
+    int status = topic_parse_operand(o, &p.destination, &error) &&
+                         destination_parse_partitioner(&o->records, p.destination.partition,
+                                                       &p.choice, &error)
                      ? check_options(o, p.destination.partition, &error)
                      : RUN_ACTION_USAGE;
     if (status == RUN_ACTION_DONE) {

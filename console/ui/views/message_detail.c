@@ -127,8 +127,9 @@ static void draft_head(const struct view *v, struct view_head *h)
         HEAD_LINE(h, STYLE_NORMAL, "to %s-%d", v->scope.topic, (int)m->partition);
     } else {
         HEAD_LINE(h, STYLE_NORMAL, "to %s, in %s", v->scope.topic,
-                  m->key.raw.size < 0 ? "any partition"
-                                      : "the partition that Java clients choose for this key");
+                  m->key.raw.size < 0
+                      ? "any partition"
+                      : "the key's partition, by the hash that fits the topic's keys");
     }
     if (message_is_dirty(m)) {
         HEAD_LINE(h, STYLE_WARNING, "The original is %s, but every consumer will see this copy.",

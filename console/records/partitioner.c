@@ -1,0 +1,169 @@
+#include "console/records/partitioner.h"
+
+#include <zlib.h>
+
+#include "common/base/murmur2.h"
+
+enum {
+    FIT_PERCENT = 90,        /* Tolerates a few records that were produced by hand. */
+    MIN_KEYS_FOR_GROWTH = 20 /* Fewer keys could fit some earlier partition count by chance. */
+};
+
+static const char *const names[] = {"murmur2", "crc32", "fnv1a", "fnv1a-masked", "keep"};
+static const char *const descriptions[] = {
+    "Java", "librdkafka", "Sarama", "Sarama's reference hash", "the source's partition numbers"};
+
+const char *partitioner_name(enum partitioner p)
+{
+    return names[p];
+}
+
+bool partitioner_parse(const char *name, enum partitioner *out)
+{
+    for (enum partitioner p = 0; p <= PARTITIONER_KEEP; p++) {
+        if (strcmp(name, names[p]) == 0) {
+            *out = p;
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t partitioner_hash(enum partitioner p, struct wire_bytes key)
+{
+    ASSERT(p != PARTITIONER_KEEP && key.size >= 0);
+    if (p == PARTITIONER_MURMUR2) {
+        return murmur2(key.data, (size_t)key.size) & INT32_MAX;
+    }
+    if (p == PARTITIONER_CRC32) {
+        return (uint32_t)crc32(0, key.data, (uInt)key.size);
+    }
+    uint32_t hash = 2166136261u;
+    for (int32_t i = 0; i < key.size; i++) {
+        hash = (hash ^ key.data[i]) * 16777619u;
+    }
+    return p == PARTITIONER_FNV1A && hash > INT32_MAX ? 0 - hash : hash & INT32_MAX;
+}
+
+void partitioner_add_key(struct partitioner_sample *s, struct wire_bytes key, int32_t partition)
+{
+    struct sampled_key added = {.partition = (uint32_t)partition};
+    if (key.size <= 0 || s->key_count == PARTITIONER_MAX_KEYS) {
+        return;
+    }
+    for (enum partitioner p = 0; p < PARTITIONER_KEEP; p++) {
+        added.hashes[p] = partitioner_hash(p, key);
+    }
+    if (!ARRAY_ANY(k, s->keys, s->key_count, memcmp(k, &added, sizeof added) == 0)) {
+        s->keys[s->key_count++] = added;
+    }
+}
+
+static bool is_placed(const struct sampled_key *k, enum partitioner p, int32_t partition_count)
+{
+    return k->hashes[p] % (uint32_t)partition_count == k->partition;
+}
+
+static int count_placed(const struct partitioner_sample *s, enum partitioner p)
+{
+    int count = 0;
+    FOR_EACH(k, s->keys, s->key_count) {
+        count += is_placed(k, p, s->partition_count);
+    }
+    return count;
+}
+
+/* Returns a smaller partition count that explains every key that the current one does not, or 0. */
+static int32_t find_earlier_count(const struct partitioner_sample *s, enum partitioner p)
+{
+    for (int32_t n = 1; n < s->partition_count && s->key_count >= MIN_KEYS_FOR_GROWTH; n++) {
+        if (!ARRAY_ANY(k, s->keys, s->key_count,
+                       !is_placed(k, p, n) && !is_placed(k, p, s->partition_count))) {
+            return n;
+        }
+    }
+    return 0;
+}
+
+/* Returns one bit for each hash that fits. Every hash fits a sample without keys. */
+static unsigned find_fitting(const struct partitioner_sample *s)
+{
+    unsigned now = 0;
+    unsigned earlier = 0;
+    for (enum partitioner p = 0; p < PARTITIONER_KEEP; p++) {
+        now |= (unsigned)(100 * count_placed(s, p) >= FIT_PERCENT * s->key_count) << p;
+        earlier |= (unsigned)(find_earlier_count(s, p) > 0) << p;
+    }
+    return now != 0 ? now : earlier;
+}
+
+static enum partitioner find_most_used(const struct partitioner_sample *s)
+{
+    enum partitioner best = PARTITIONER_MURMUR2;
+    for (enum partitioner p = 0; p < PARTITIONER_KEEP; p++) {
+        best = count_placed(s, p) > count_placed(s, best) ? p : best;
+    }
+    return best;
+}
+
+static void describe_sample(const struct partitioner_sample *s, enum partitioner p,
+                            char out[TEXT_MAX])
+{
+    if (s->key_count == 0) {
+        text_add(
+            out, "; %s %s%s", s->topic,
+            s->problem[0] == '\0' ? "has no recent keys" : "could not be sampled: ", s->problem);
+        return;
+    }
+    int placed = count_placed(s, p);
+    int32_t earlier = placed < s->key_count ? find_earlier_count(s, p) : 0;
+    text_add(out, "; %s fits %d of %d recent keys of %s", names[p], placed, s->key_count, s->topic);
+    if (earlier > 0) {
+        text_add(out, ", and the others date from a partition count of %d", (int)earlier);
+    }
+}
+
+/* With two partitions, both treatments of FNV-1a's sign give the same result. */
+static bool is_unambiguous(unsigned fitting, int32_t partition_count)
+{
+    return partition_count == 1 || __builtin_popcount(fitting) == 1 ||
+           (partition_count == 2 &&
+            fitting == (1u << PARTITIONER_FNV1A | 1u << PARTITIONER_FNV1A_MASKED));
+}
+
+struct partitioner_choice partitioner_choose(const struct partitioner_sample *destination,
+                                             const struct partitioner_sample *source)
+{
+    static const char *const prefixes[] = {
+        [PARTITIONER_DECIDED] = "partitioner:",
+        [PARTITIONER_GUESSED] =
+            "cannot tell where the producers put keys, so the partitioner is a guess:",
+        [PARTITIONER_CONTRADICTED] =
+            "the producers use several partitioners or a custom one; the closest is"};
+    unsigned own = find_fitting(destination);
+    unsigned shared = source == NULL ? own : own & find_fitting(source);
+    unsigned fitting = shared != 0 ? shared : own;
+    enum partitioner hash =
+        fitting != 0 ? (enum partitioner)__builtin_ctz(fitting) : find_most_used(destination);
+    struct partitioner_choice c = {.partitioner = hash};
+    bool is_decided = is_unambiguous(fitting, destination->partition_count);
+    if (destination->key_count == 0) {
+        bool has_placed_keys =
+            source != NULL && (source->key_count > 0 || source->problem[0] != '\0');
+        if (source != NULL && source->partition_count == destination->partition_count) {
+            c.partitioner = PARTITIONER_KEEP;
+            is_decided = true;
+        }
+        is_decided = (is_decided || !has_placed_keys) && destination->problem[0] == '\0';
+    }
+    c.verdict = own == 0     ? PARTITIONER_CONTRADICTED
+                : is_decided ? PARTITIONER_DECIDED
+                             : PARTITIONER_GUESSED;
+    text_add(c.text, "%s %s (%s)", prefixes[c.verdict], names[c.partitioner],
+             descriptions[c.partitioner]);
+    describe_sample(destination, hash, c.text);
+    if (source != NULL && source->partition_count != 1 && __builtin_popcount(own) > 1) {
+        describe_sample(source, hash, c.text);
+    }
+    return c;
+}
