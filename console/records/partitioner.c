@@ -152,7 +152,7 @@ struct partitioner_choice partitioner_choose(const struct partitioner_sample *de
             source != NULL && (source->key_count > 0 || source->problem[0] != '\0');
         if (source != NULL && source->partition_count == destination->partition_count) {
             c.partitioner = PARTITIONER_KEEP;
-            is_decided = true;
+            is_decided = shared != 0;
         }
         is_decided = (is_decided || !has_placed_keys) && destination->problem[0] == '\0';
     }

@@ -69,6 +69,45 @@ class Copy(RecordsTest):
             self.barnabas('topic', 'produce', self.to, '--keep-partitions', data=data)
             self.assertTrue(sorted(self.read(self.to, form)) == expected)
 
+    def write_keys(self, topic, partitioner='consistent_random'):
+        """The expected partitions are those that librdkafka 2.0.2 chooses."""
+        self.servers.kcat('-P', '-t', topic, '-K', ':', '-X', 'partitioner=' + partitioner, data=b''.join(b'%d-user:v\n' % i for i in range(100)))
+
+    def assert_no_key_is_split(self, records):
+        places = self.read(self.to, '%k %p')
+        self.assertEqual((len(places), len(set(places))), (records, 100))
+
+    def test_empty_destination_follows_the_source(self):
+        self.create(6)
+        self.write_keys(self.topic)
+        for count, partitioner in (6, 'keep'), (5, 'crc32'):
+            self.destination(count, suffix=partitioner, configs=[('cleanup.policy', 'compact')])
+            result = json.loads(self.copy('--limit', '1', '--format', 'json'))
+            self.assertEqual(result['partitioner'], partitioner)
+            self.copy('--continue', result['checkpoint'], '--partitioner', 'murmur2', status=1)
+            self.copy('--continue', result['checkpoint'])
+            self.write_keys(self.to)
+            self.assert_no_key_is_split(200)
+
+    def test_keys_of_the_destination_decide(self):
+        self.create(5)
+        self.destination(5)
+        self.write_keys(self.topic)
+        self.write_keys(self.to, 'fnv1a')
+        self.copy('--dry-run')
+        self.assertIn('fnv1a fits 100 of 100 recent keys of ' + self.to, self.stderr)
+        self.copy()
+        self.barnabas('topic', 'produce', self.to, '--key-separator', ':', *('%d-user:v' % i for i in range(10)))
+        self.screens(*(step for i in range(3) for step in (':produce %s key=%d-user v' % (self.to, i), 'y')))
+        self.assert_no_key_is_split(213)
+        self.assertEqual(self.barnabas('change', 'list').count('Produce records'), 5)
+        self.copy('--partitioner', 'md5', status=2)
+        self.copy('--partitioner', 'murmur2')
+        self.copy(status=1)
+        self.assertRegex(self.stderr, 'nothing was copied: .*several partitioners.*--partitioner')
+        self.barnabas('topic', 'produce', self.to, '--key', 'k', 'v')
+        self.assertIn('warning: the producers use several', self.stderr)
+
     def test_invalid_json_produces_nothing(self):
         self.create()
         for line, reason in (('{"value": "cut', 'one JSON object'), ('{"key": "k"}', '"value"'), ('{"value": {}}', 'a string'),

@@ -51,7 +51,7 @@ foreach(test test_console_column_layout test_console_table)
     USES console_headless console_term console_model base)
 endforeach()
 
-foreach(test test_console_records test_console_avro test_console_jq)
+foreach(test test_console_records test_console_avro test_console_jq test_console_partitioner)
   unit_test(${test}
     SOURCES ${test}.c
     USES console_records console_config console_model wire base)

@@ -15,6 +15,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/app/command_table.h"
+#include "console/actions/journal/change_history.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"
@@ -552,6 +553,74 @@ static void test_ids_increase_when_clock_goes_back(void **state)
     }
 }
 
+static const struct journal_change produce = {"produce", "Produce", "it is final", "id", "host:1"};
+
+static void assert_undo_last_fails(const char *reason)
+{
+    struct action_spec spec;
+    assert_int_not_equal(
+        action_parse(&spec, &action_undo, (const char *[]){"last"}, 1, 0, journal, &why), ERR_NONE);
+    assert_non_null(strstr(why.text, reason));
+    assert_non_null(strstr(why.text, "to undo an earlier change"));
+}
+
+/* All entries are from the same millisecond. */
+static void test_last_passes_over_no_change(UNUSED void **state)
+{
+    char id[ACTION_ENTRY_ID_BYTES];
+    int fd = -1;
+    struct journal_entry *r = NULL;
+    struct action_spec spec;
+    clock_freeze(1900000000000);
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    journal_free(journal);
+    journal = journal_new();
+    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_REJECTED, "");
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_string_equal(r->id, action.entry_id);
+
+    journal_free(journal_begin_direct(&produce, &why)); /* As if the process were killed. */
+    assert_undo_last_fails("(Produce) cannot be undone: it is final");
+    assert_int_equal(journal_create(root, false, id, &fd, &why), ERR_NONE);
+    close(fd);
+    assert_undo_last_fails("damaged");
+
+    assert_string_equal(journal_resolve_unfinished(journal, "last", id), r->id);
+    action_free(&action);
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    run();
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_string_equal(r->id, id);
+    journal_entry_free(r);
+}
+
+static void test_direct_writes_displace_no_action(UNUSED void **state)
+{
+    LOCAL_ARENA(arena);
+    char **ids = NULL;
+    struct change_history history = {0};
+    evacuate();
+    run();
+    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_DONE, "");
+    assert_int_equal(journal_list(root, &arena, &ids), 2);
+    for (int i = 0; i < JOURNAL_MAX_PLANS + 50; i++) {
+        assert_int_equal(
+            link(TEXT_FORMAT("%s/plans/%s.jsonl", root, ids[0]),
+                 TEXT_FORMAT("%s/plans/20990101-0000%02d-%02dw.jsonl", root, i / 100, i % 100)),
+            0);
+    }
+    journal_end_direct(journal_begin_direct(&produce, &why), ACTION_DONE, "");
+    assert_int_equal(journal_list(root, &arena, &ids), JOURNAL_MAX_PLANS + 2);
+    change_history_update(&history, NULL, NULL);
+    assert_int_equal(history.count, CHANGE_HISTORY_MAX_DIRECT + 1);
+    change_history_free(&history);
+    struct journal_entry *r = journal_find_in_effect(journal, action.cluster_id, "evacuate", 1);
+    assert_non_null(r);
+    journal_entry_free(r);
+}
+
 /* A group id that contains a NUL must be read back from the journal unchanged, or undo would act on
  * a different group. */
 static void test_group_id_with_nul_round_trips(void **state)
@@ -586,6 +655,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_group_id_with_nul_round_trips, setup, teardown),
         cmocka_unit_test_setup_teardown(test_append_after_torn_line, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ids_increase_when_clock_goes_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_last_passes_over_no_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_direct_writes_displace_no_action, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,60 @@
+"""Tests that every change is in the journal, and what an undo cannot restore."""
+import json
+import re
+
+import pytest
+
+from tests.console.records_fixture import RecordsTest
+from tests.support.cluster import Cluster, read, wait_for
+from tests.support.programs import ROOT
+
+pytestmark = pytest.mark.needs('kcat')
+
+# The executor journals each command that has an action. Every command that runs a function instead must be listed here.
+WRITES = {'topic produce': ('{topic} --key private private', 'Produce records to'),
+          'topic copy': ('{topic} {topic} --key private --confirm {topic}', 'Produce records to .* from'),
+          'group mute': ('g', 'Mute group g'),
+          'group unmute': ('g', 'Unmute group g'),
+          'cluster restart': ('--exec no-such-program-{{id}} --allow-outage --confirm cluster', 'Restart')}
+READS = r'(\S+ (list|describe|check|export|consume|tail|diff|show|what-if|bundle)\S*|change forget|help|completion)'
+
+
+def test_every_command_is_known_to_read_or_to_write():
+    rows = re.findall(r'\{"([a-z -]+)",((?:(?!\{").)*)', (ROOT / 'console/app/command_table.c').read_text(), re.DOTALL)
+    assert set(WRITES) == {name for name, row in rows if '.run =' in row and '.action =' not in row and
+                           ('COMMAND_WRITES' in row or not re.fullmatch(READS, name))}
+
+
+class Journal(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = Cluster(1, 'offsets.topic.num.partitions=1').start()
+        cls.addClassCleanup(cls.servers.close)
+
+    def last(self):
+        return json.loads(self.barnabas('change', 'describe', 'last', '--format', 'json'))
+
+    def assert_undo_stops_at(self, title):
+        self.barnabas('change', 'undo', 'last', status=1)
+        self.assertRegex(self.stderr, title + '.* cannot be undone: .*barnabas change list')
+
+    def test_undo_last_stops_at_each_write(self):
+        self.create()
+        self.barnabas('group', 'reset', 'g', 'earliest', self.topic)
+        for i, (name, (arguments, title)) in enumerate(WRITES.items()):
+            self.barnabas('topic', 'alter-config', self.topic, 'segment.jitter.ms=%d' % (i + 1))
+            earlier = self.last()['id']
+            self.barnabas(*name.split(), *arguments.format(topic=self.topic).split(), status=int(name == 'cluster restart'))
+            self.assert_undo_stops_at(title)
+            self.assertNotIn('private', read('%s/barnabas/plans/%s.jsonl' % (self.home, self.last()['id'])))
+        self.barnabas('change', 'undo', earlier)
+
+    def test_running_producer(self):
+        self.create()
+        producer = self.start('produce')
+        print('one', file=producer.stdin, flush=True)
+        wait_for('the record', self.values)
+        self.assertEqual(self.last()['status'], 'running')
+        self.assert_undo_stops_at('Produce records')
+        producer.communicate()
+        self.assertEqual(self.last()['status'], 'done')
