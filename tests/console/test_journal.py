@@ -15,7 +15,7 @@ WRITES = {'topic produce': ('{topic} --key private private', 'Produce records to
           'topic copy': ('{topic} {topic} --key private --confirm {topic}', 'Produce records to .* from'),
           'group mute': ('g', 'Mute group g'),
           'group unmute': ('g', 'Unmute group g'),
-          'cluster restart': ('--exec no-such-program-{{id}} --allow-outage --confirm cluster', 'Restart')}
+          'cluster restart': ('--exec no-such-program-{{id}} --allow-outage --confirm cluster', 'Rolling restart')}
 READS = r'(\S+ (list|describe|check|export|consume|tail|diff|show|what-if|bundle)\S*|change forget|help|completion)'
 
 
