@@ -350,9 +350,10 @@ static void log_change(const struct partition_change *change, const struct image
         failures->offline_count++ == 0) {
         err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
     }
-    if (elected && after->recovery == IMAGE_RECOVERING &&
-        (!in_sync || !election_has_directory(change, after->leader)) &&
-        failures->unclean_count++ == 0) {
+    /* The state stays RECOVERING through a later, clean election from the ISR or the ELR. */
+    bool is_unclean = elected && after->recovery == IMAGE_RECOVERING &&
+                      (!in_sync || !election_has_directory(change, after->leader));
+    if (is_unclean && failures->unclean_count++ == 0) {
         err_set(&failures->first_unclean, "%s-%" PRId32, change->topic->name, before->partition);
     }
     if (is_reassigning(before) && !is_reassigning(after)) {
@@ -378,8 +379,7 @@ static void log_change(const struct partition_change *change, const struct image
         logger_partition(logger, LOGGER_INFO, change->topic->name, before->partition,
                          "controller: %s-%" PRId32 ": %s (leader epoch %" PRId32 "%s): %s",
                          change->topic->name, before->partition, (const char *)text.data,
-                         after->leader_epoch,
-                         elected && after->recovery == IMAGE_RECOVERING ? ", unclean election" : "",
+                         after->leader_epoch, is_unclean ? ", unclean election" : "",
                          change->reason);
     }
 }

@@ -124,6 +124,36 @@ static void unclean_election_clears_elr(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void count_unclean_lines(void *count, const struct logger_record *record)
+{
+    *(int *)count += strstr(record->message, "unclean") != NULL;
+}
+
+static void election_from_elr_while_recovering_is_clean(UNUSED void **state)
+{
+    struct cluster cluster;
+    int lines = 0;
+    cluster_start(&cluster, "2");
+    assert_int_equal(alter_isr(&cluster, (int32_t[]){1, 3, 0}), 0);
+    fence(&cluster, 3);
+    fence(&cluster, 1);
+    *(struct logger *)(uintptr_t)env_logger(cluster.fixture.env) =
+        (struct logger){.level = LOGGER_INFO, .sink = count_unclean_lines, .ctx = &lines};
+    assert_int_equal(elect(&cluster, 1), 0);
+    assert_true(lines > 0);
+    int32_t clean_since_epoch = partition_state(&cluster)->clean_since_epoch;
+    fence(&cluster, 2);
+    ASSERT_PARTITION(&cluster, -1, "", "2", "2");
+    lines = 0;
+    unfence(&cluster, 2);
+    assert_int_equal(partition_state(&cluster)->leader, 2);
+    assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERING);
+    /* The metric is counted with the warning, and the history's event follows this epoch. */
+    assert_int_equal(lines, 0);
+    assert_int_equal(partition_state(&cluster)->clean_since_epoch, clean_since_epoch);
+    fixture_stop(&cluster.fixture);
+}
+
 static void clean_restart_keeps_broker_in_elr(void **state)
 {
     (void)state;
@@ -465,6 +495,7 @@ int main(void)
         cmocka_unit_test(replica_outside_elr_is_not_elected),
         cmocka_unit_test(election_prefers_isr_then_elr),
         cmocka_unit_test(unclean_election_clears_elr),
+        cmocka_unit_test(election_from_elr_while_recovering_is_clean),
         cmocka_unit_test(clean_restart_keeps_broker_in_elr),
         cmocka_unit_test(unclean_restart_removes_broker_from_elr),
         cmocka_unit_test(unclean_restart_of_isr_member_skips_elr),
