@@ -42,6 +42,7 @@ unit_test(test_log_set_aside SOURCES test_log_set_aside.c fixture.c USES log sim
 unit_test(test_log_transactions SOURCES test_log_transactions.c txn_batches.c fixture.c USES log simenv env wire base)
 unit_test(test_log_many_producers SOURCES test_log_many_producers.c txn_batches.c keyed_log_fixture.c fixture.c
   USES log memory simenv env wire base)
+unit_test(test_log_arbiter SOURCES test_log_arbiter.c USES log simenv env wire base)
 unit_test(test_log_tiering SOURCES test_log_tiering.c txn_batches.c fixture.c USES log simenv env wire base)
 unit_test(test_log_write_batching SOURCES test_log_write_batching.c fixture.c USES log simenv env wire base)
 unit_test(test_log_random_ops SOURCES test_log_random_ops.c random_ops_reads.c random_ops_compaction.c random_ops_idle_checks.c reference_model.c
