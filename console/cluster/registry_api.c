@@ -154,6 +154,15 @@ const json_t *registry_read_level(struct registry_reader *r, struct registry_ver
     return config;
 }
 
+static json_t *parse_as_json(const char *schema, const char *type, json_error_t *error)
+{
+    AUTO_FREE char *plain = mem_strdup(schema);
+    if (str_equal(type, "AVRO")) {
+        json_text_blank_comments(plain);
+    }
+    return json_loads(plain, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, error);
+}
+
 json_t *registry_parse_schema(const char *const words[], int count, struct err_text *text)
 {
     static const char *const types[] = {"AVRO", "JSON", "PROTOBUF"};
@@ -186,8 +195,7 @@ json_t *registry_parse_schema(const char *const words[], int count, struct err_t
         return NULL;
     }
     json_error_t error;
-    json_auto_t *parsed =
-        json_loadb(data, size, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
+    json_auto_t *parsed = parse_as_json(data, type, &error);
     type = type == NULL && json_object_get(parsed, "$schema") != NULL ? "JSON" : type;
     if (type == NULL) {
         return ERR_FAIL(text, NULL, "%s: unknown type of schema; add avro, json or protobuf", path);

@@ -54,3 +54,22 @@ void json_text_print_new(json_t *document, FILE *to)
     json_text_print(document, to);
     json_decref(document);
 }
+
+void json_text_blank_comments(char *text)
+{
+    bool is_quoted = false;
+    for (char *at = text; *at != '\0';) {
+        if (is_quoted || *at != '/' || (at[1] != '/' && at[1] != '*')) {
+            is_quoted = is_quoted != (*at == '"');
+            at += *at == '\\' && at[1] != '\0' ? 2 : 1;
+            continue;
+        }
+        const char *end = at[1] == '/' ? at + strcspn(at, "\r\n") : strstr(at + 2, "*/");
+        if (end == NULL) {
+            return;
+        }
+        for (end += at[1] == '*' ? 2 : 0; at < end; at++) {
+            *at = *at == '\n' ? '\n' : ' ';
+        }
+    }
+}

@@ -15,6 +15,10 @@ json_t *json_text_encode(const char *text);
  * with JSON_ALLOW_NUL. */
 const char *json_text_decode(struct arena *arena, const json_t *value);
 
+/* Replaces the comments in JSON text with spaces, and keeps its line numbers. Java's Avro parser
+ * accepts both kinds of C comment (Schema.Parser). An unterminated block comment is left alone. */
+void json_text_blank_comments(char *text);
+
 /* Prints an indented document and a newline. Characters that could control a terminal are escaped.
  */
 void json_text_print(const json_t *document, FILE *to);

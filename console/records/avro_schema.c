@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "console/model/json_strings.h"
 #include "console/records/json_text.h"
 
 struct parser {
@@ -216,8 +217,10 @@ static const struct avro_type *parse_text(struct parser *p, const char *text)
     enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
     json_error_t syntax;
     LOCAL_BYTES(strict);
+    AUTO_FREE char *plain = mem_strdup(text);
+    json_text_blank_comments(plain);
     json_text_quote_non_finite(&strict,
-                               (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)});
+                               (struct wire_bytes){(const uint8_t *)plain, (int32_t)strlen(plain)});
     json_t *json = json_loadb((const char *)strict.data, strict.size, FLAGS, &syntax);
     if (json == NULL) {
         return ERR_FAIL(p->error, NULL, "invalid JSON: %s", syntax.text);

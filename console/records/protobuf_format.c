@@ -15,7 +15,18 @@ enum { MAX_INDEXES = 100, LENGTH_DELIMITED_FIELD_1 = 0x0a };
 /* A registry does not say what the schema's own file is called. */
 static const char root_name[] = "(schema)";
 
+/* protoc names a file by its path below the first matching directory, without following links, and
+ * its imports must use that name. Local files are compiled in the first of these ways that works.
+ */
+enum path_mode {
+    PATHS_AS_GIVEN, /* The operator's directories are searched, and then each file's own. */
+    PATHS_IN_CWD,   /* The working directory, which is protoc's default, comes between those. */
+    PATHS_RESOLVED  /* Links are followed, which finds the imports beside a link's target. */
+};
+
 struct compiled {
+    enum path_mode path_mode;
+    struct err_text first_error; /* That of PATHS_AS_GIVEN. */
     struct protobuf_pool *pool;
     struct protoc *protoc;
     struct bytes descriptors; /* A FileDescriptorSet of the files that need no compiling. */
@@ -106,11 +117,15 @@ static enum err compile(void **state, const struct schema_source *source, int64_
     return finish(*state, false, now_ms, error);
 }
 
-static const char *absolute_path(const char *path, struct arena *arena, struct err_text *error)
+static const char *spell_path(enum path_mode mode, const char *path, struct arena *arena,
+                              struct err_text *error)
 {
-    char *resolved = realpath(path, NULL);
+    AUTO_FREE char *resolved = realpath(path, NULL);
     if (resolved == NULL) {
         return ERR_FAIL(error, NULL, "cannot read %s: %s", path, strerror(errno));
+    }
+    if (mode != PATHS_RESOLVED) { /* protoc would take "-a.proto" for an option. */
+        return path[0] == '/' ? path : arena_printf(arena, "./%s", path);
     }
     path = arena_strdup(arena, resolved);
     /* The links of a Kubernetes volume lead into a directory such as "..2026_01_31_12_00_00.1".
@@ -121,8 +136,19 @@ static const char *absolute_path(const char *path, struct arena *arena, struct e
         memmove(version, rest, strlen(rest) + 1);
         path = access(resolved, F_OK) == 0 ? arena_strdup(arena, resolved) : path;
     }
-    free(resolved);
     return path;
+}
+
+/* Like protoc, this takes a file that does not exist for an import name. */
+static const char *find_file(const char *name, struct setting_list search, struct arena *arena)
+{
+    for (size_t i = 0; i < search.count && access(name, F_OK) != 0; i++) {
+        const char *path = arena_printf(arena, "%s/%s", search.items[i], name);
+        if (access(path, F_OK) == 0) {
+            return path;
+        }
+    }
+    return name;
 }
 
 static bool read_descriptor_set(struct compiled *c, const char *path, struct err_text *error)
@@ -144,18 +170,23 @@ static bool start_files(struct compiled *c, struct setting_list files, struct se
                         struct arena *arena, int64_t now_ms, struct err_text *error)
 {
     const char **sources = arena_array(arena, files.count, sizeof *sources);
-    const char **directories = arena_array(arena, search.count + files.count, sizeof *directories);
+    const char **directories =
+        arena_array(arena, search.count + 1 + files.count, sizeof *directories);
     struct protoc_input input = {.directories = directories, .files = sources};
     for (size_t i = 0; i < search.count; i++) {
-        const char *directory = absolute_path(search.items[i], arena, error);
+        const char *directory = spell_path(c->path_mode, search.items[i], arena, error);
         if (directory == NULL) {
             return false;
         }
         directories[input.directory_count++] = directory;
     }
+    if (c->path_mode == PATHS_IN_CWD) {
+        directories[input.directory_count++] = ".";
+    }
     for (size_t i = 0; i < files.count; i++) {
         const char *extension = strrchr(files.items[i], '.');
-        const char *path = absolute_path(files.items[i], arena, error);
+        const char *path =
+            spell_path(c->path_mode, find_file(files.items[i], search, arena), arena, error);
         if (path != NULL && extension != NULL && strcmp(extension, ".proto") == 0) {
             sources[input.file_count++] = path;
             directories[input.directory_count++] =
@@ -176,15 +207,27 @@ enum err protobuf_format_compile_files(void **state, struct setting_list files,
         return ERR_FAIL(error, ERR_INVALID,
                         "a message is named but no file defines it; use --proto-file FILE");
     }
-    if (*state == NULL) {
-        LOCAL_ARENA(arena);
-        *state = mem_zalloc(sizeof(struct compiled));
-        bool started = start_files(*state, files, directories, &arena, now_ms, error);
-        if (!started) {
+    LOCAL_ARENA(arena);
+    struct compiled *c = *state;
+    if (c == NULL) {
+        c = *state = mem_zalloc(sizeof *c);
+        if (!start_files(c, files, directories, &arena, now_ms, error)) {
             return ERR_INVALID;
         }
     }
-    return finish(*state, true, now_ms, error);
+    enum err e = finish(c, true, now_ms, error);
+    if (e != ERR_INVALID || c->protoc == NULL) {
+        return e;
+    }
+    if (c->path_mode == PATHS_AS_GIVEN) {
+        c->first_error = *error;
+    } else if (c->path_mode == PATHS_RESOLVED) {
+        return ERR_FAIL(error, e, "%s", c->first_error.text);
+    }
+    RELEASE_AND_NULL(protoc_free, c->protoc);
+    c->descriptors.size = 0;
+    c->path_mode++;
+    return start_files(c, files, directories, &arena, now_ms, error) ? ERR_BUSY : ERR_INVALID;
 }
 
 /* Returns the nested message at an index, or NULL. A map implies a nested type for its entries.

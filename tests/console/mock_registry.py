@@ -19,7 +19,7 @@ def failure(status, code, message):
 def field_types(entry):
     if entry.get('schemaType') == 'PROTOBUF':
         return {name: kind for kind, name in re.findall(r'(\w+) (\w+) = \d', entry['schema'])}
-    schema = json.loads(entry['schema'])
+    schema = json.loads(re.sub(r'(?m)^ *//.*', '', entry['schema']))
     return schema.get('properties') or {field['name']: field['type'] for field in schema.get('fields', [])}
 
 

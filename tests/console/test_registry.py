@@ -124,6 +124,17 @@ class Karapace(RegistryTest):
         self.assertIn('NOT compatible', self.schema('register', 'order.avsc', '--dry-run', status=1))
         self.assertEqual([row['version'] for row in self.rows('describe', self.subject)], [2, 1])
 
+    def test_avro_comments(self):
+        """The file is sent as it is. Apicurio parses it with Java's Avro library, which accepts comments."""
+        text = record(total='int').replace('{', '{\n// An order, in cents.\n', 1)
+        self.assertIn(':2: not valid JSON', self.schema('register', self.file(text), 'json', status=2))
+        self.assertIn(':4: not valid JSON', self.schema('register', self.file(text + '\n/*'), status=2))
+        if self.product != KARAPACE:
+            self.add(record())
+            self.schema('check', self.file(text))
+            self.assertIn('the schema is version 2', self.schema('register', 'order.avsc'))
+            self.assertIn('// An order, in cents.', self.schema('show'))
+
     def test_references(self):
         self.add(MONEY, MONEY + 'message Rate {}\n', subject=self.topic, schemaType='PROTOBUF')
         self.assertEqual(self.barnabas('schema', 'show', self.topic, '1', '--format', 'raw'), self.rows('show', self.topic, '1')[0]['schema'])

@@ -201,6 +201,35 @@ class Schemas(RecordsTest):
         for search in ([], ['--proto-path', 'volume']):
             self.assertEqual(self.values('--proto-file', 'volume/a.proto,volume/sub/b.proto', '--value-message', 'A', *search), ['{"b":{"id":7}}'])
 
+    def test_linked_files(self):
+        """Each layout is first compiled with the installed protoc; the expectations are those of 3.21.12."""
+        a, b = 'syntax = "proto3"; import "%s"; message A { B b = 1; }', 'syntax = "proto3"; message B { int32 id = 1; }'
+        files = {'store/1': a % 'b.proto', 'store/2': b, 'real/a.proto': a % 'b.proto', 'real/b.proto': b, 'root/a.proto': a % 'sub/b.proto',
+                 'shop/a.proto': a % 'shop/b.proto', 'shop/b.proto': b}
+        links = {'links/a.proto': '../store/1', 'links/b.proto': '../store/2', 'root/sub': '../real', '-dir': 'links', 'lone/a.proto': '../real/a.proto'}
+        for name, text in {**files, **links}.items():
+            path = pathlib.Path(self.home, name)
+            path.parent.mkdir(exist_ok=True)
+            (path.symlink_to if name in links else path.write_text)(text)
+        write_volume(self.home + '/volume', {'a.proto': a % 'sub/b.proto', 'sub/b.proto': b})
+        self.append(b'\n\2\x08\7')
+        for names, search, protoc_accepts in (
+                ('links/a.proto,links/b.proto', 'links', True), ('root/sub/b.proto,root/a.proto', 'root/', True),
+                ('root/sub/../links/a.proto', 'root/sub/../links', True), ('volume/..data/a.proto', 'volume/..data', True),
+                ('a.proto,b.proto', self.home + '/-dir', True), ('shop/a.proto,shop/b.proto', '', True),
+                ('-dir/a.proto,-dir/b.proto', '', False), ('lone/a.proto', '', False), ('volume/sub/b.proto,volume/a.proto', self.home + '/volume', False)):
+            protoc = subprocess.run(['protoc', '-o', os.devnull, *(['-I', search] if search else []), *names.split(',')], cwd=self.home, capture_output=True)
+            self.assertEqual(protoc.returncode == 0, protoc_accepts, names)
+            self.assertEqual(self.values('--proto-file=' + names, '--value-message', 'A', *(['--proto-path', search] if search else [])), ['{"b":{"id":7}}'])
+
+    def test_avro_comments(self):
+        """Avro 1.12's Schema.Parser enables Jackson's ALLOW_COMMENTS."""
+        text = '/*/ " */ {"type": "enum", // "\n "doc": "\\" http://a /*", "name": "E", "symbols": [/* "A", */ "B"]} //'
+        self.append(framed(self.registry.add('a', text), b'\0'))
+        self.assertEqual(self.values(*self.url), ['"B"'])
+        self.append(framed(self.registry.add('b', '"int" /*'), b'\0'))
+        self.assert_not_decoded('invalid JSON', *self.url)
+
     def test_unusable_schemas(self):
         add, node = self.registry.add, self.registry.add('node', NODE, 'PROTOBUF')
         many = [reference('%d.proto' % i, node) for i in range(256)]

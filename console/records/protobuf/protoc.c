@@ -95,8 +95,6 @@ static void spawn(struct command *c, struct protoc *p)
     posix_spawn_file_actions_addopen(&c->actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&c->actions, p->log_fd, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&c->actions, p->log_fd, STDERR_FILENO);
-    /* protoc would take a file in the working directory for an import name. */
-    posix_spawn_file_actions_addchdir_np(&c->actions, "/");
     c->failure = posix_spawnp(&p->pid, c->words[0], &c->actions, NULL, c->words, (char *[]){NULL});
     for (size_t i = 0; i < sizeof limits / sizeof *limits && c->failure == 0; i++) {
         /* This fails only if the process has ended or already has a lower limit. */
@@ -109,6 +107,7 @@ struct protoc *protoc_start(const struct protoc_input *input, int64_t now_ms,
                             struct err_text *error)
 {
     ASSERT(input->text_count <= PROTOC_MAX_TEXTS);
+    ASSERT(input->text_count == 0 || input->directory_count == 0);
     FOR_EACH(text, input->texts, input->text_count) {
         if (!is_plain_name(text->name)) {
             return ERR_FAIL(error, NULL, "the import name \"%.100s\" is not a plain relative path",
@@ -122,6 +121,10 @@ struct protoc *protoc_start(const struct protoc_input *input, int64_t now_ms,
     p->set_fd = create_file(&c, NULL, 0);
     p->log_fd = create_file(&c, NULL, 0);
     build_command(&c, p, input);
+    if (input->text_count > 0) {
+        /* protoc would take a file in the working directory for an import name. */
+        posix_spawn_file_actions_addchdir_np(&c.actions, "/");
+    }
     if (c.failure == 0) {
         spawn(&c, p);
     }

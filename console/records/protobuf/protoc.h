@@ -15,12 +15,12 @@ struct protoc_input {
         const char *text;
     } * texts;
     size_t text_count;
-    /* Absolute directories that are searched after `texts`. */
+    /* Directories that are searched if there are no `texts`. */
     const char *const *directories;
     size_t directory_count;
     /* A FileDescriptorSet that is searched next, before the built-in imports. It may be empty. */
     struct wire_bytes descriptors;
-    /* The files to compile: import names, or absolute paths in `directories`. */
+    /* The files to compile: import names, or paths in `directories`. */
     const char *const *files;
     size_t file_count;
 };
