@@ -287,6 +287,26 @@ static enum err read_scram_files(struct options *options, struct err_text *text)
     return ERR_NONE;
 }
 
+/* The process list shows the value in [--OPTION=]KEY=VALUE only for a known setting without a
+ * secret. The argument of --add-scram has that form too. */
+static size_t public_argument_size(const char *argument)
+{
+    const char *key = argument + (starts_with(argument, "--") ? strcspn(argument, "=") : 0);
+    key += *key == '=';
+    const char *equals = key + strcspn(key, "=/");
+    if (*equals != '=') {
+        return strlen(argument);
+    }
+    AUTO_FREE char *name = str_from_bytes(key, (size_t)(equals - key));
+    struct broker_settings *settings = broker_settings_new();
+    const struct setting_def *def =
+        settings_table_resolve(settings_table_of(settings->values), name);
+    bool is_secret = def == NULL || def->type == SETTING_PASSWORD ||
+                     (strstr(equals, "://") != NULL && strpbrk(equals, "@?") != NULL);
+    broker_settings_free(settings);
+    return is_secret ? (size_t)(equals + 1 - argument) : strlen(argument);
+}
+
 int main(int argc, char **argv)
 {
     struct options options;
@@ -295,6 +315,7 @@ int main(int argc, char **argv)
     if (!secrets_exclude_from_core_dumps()) {
         fprintf(stderr, "barnabasd: cannot keep secrets out of core dumps: %s\n", strerror(errno));
     }
+    argv = secrets_hide_arguments(argc, argv, public_argument_size);
     if (options_parse(argc, argv, &options, &text) != ERR_NONE ||
         read_scram_files(&options, &text) != ERR_NONE) {
         return report_error(BROKER_EXIT_USAGE, text.text);

@@ -17,6 +17,7 @@
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
+#include "console/model/connector_secrets.h"
 #include "console/model/text_format.h"
 
 /* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
@@ -90,6 +91,20 @@ static void configure_allocator(void)
 #endif
 }
 
+/* Any KEY=VALUE may be a password of a connector's plug-in, so the process list shows no value. */
+static size_t public_argument_size(const char *argument)
+{
+    LOCAL_ARENA(arena);
+    size_t size = 0;
+    const char *masked = connector_secret_mask(&arena, "", argument, NULL);
+    /* USER:PASSWORD@HOST may lack a scheme. */
+    size_t limit = strcspn(argument, strchr(argument, '@') != NULL ? "=:" : "=");
+    while (size <= limit && argument[size] != '\0' && argument[size] == masked[size]) {
+        size++;
+    }
+    return size;
+}
+
 int main(int argc, char **argv)
 {
     struct options o;
@@ -98,6 +113,7 @@ int main(int argc, char **argv)
     if (!secrets_exclude_from_core_dumps()) {
         PRINT_ERROR("cannot keep secrets out of core dumps: %s", strerror(errno));
     }
+    argv = secrets_hide_arguments(argc, argv, public_argument_size);
     configure_allocator();
     kerberos_apply_java_options();
     setlocale(LC_ALL, "");

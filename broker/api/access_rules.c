@@ -141,7 +141,6 @@ void access_hide_deleted_topics(struct request *request, void *message)
     FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
         if (api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
             topic->borrowers = topic->source = wire_str("");
-            topic->source = wire_str("");
             response->topics.items[count++] = *topic;
         }
     }

@@ -37,3 +37,17 @@ bool secrets_file_is_exposed(const char *path)
     struct stat st;
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IROTH) != 0;
 }
+
+char **secrets_hide_arguments(int argc, char **argv, size_t (*public_size)(const char *argument))
+{
+    static struct arena arena;
+    char **copy = arena_array(&arena, (size_t)argc + 1, sizeof *copy);
+    copy[0] = argv[0];
+    for (int i = 1; i < argc; i++) {
+        size_t size = strlen(argv[i]), kept = public_size(argv[i]);
+        ASSERT(kept <= size);
+        copy[i] = arena_strdup(&arena, argv[i]);
+        memset(argv[i] + kept, '*', size - kept);
+    }
+    return copy;
+}

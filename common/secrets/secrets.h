@@ -7,6 +7,11 @@
  * Call it before any secret is read. Returns false, with errno set, if that failed. */
 bool secrets_exclude_from_core_dumps(void);
 
+/* Overwrites the secrets in main()'s arguments with asterisks, because every user can read them in
+ * the process list. `public_size` returns how many leading bytes of an argument may stay. Returns
+ * an intact copy of `argv`, which lasts until the process ends. Call it once. */
+char **secrets_hide_arguments(int argc, char **argv, size_t (*public_size)(const char *argument));
+
 /* Returns true if `path` is a regular file whose mode lets every user read it. Read access for the
  * file's group is how a service is normally given a secret, and does not count. */
 bool secrets_file_is_exposed(const char *path);
