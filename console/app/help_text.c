@@ -284,7 +284,8 @@ static void man_files(struct bytes *to)
     man_term(
         to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
         "the audit log, with a line before and after each request that changes the cluster: user, "
-        "host, old and new values, and how to undo the change. Entries also go to syslog");
+        "host, old and new values (except those of connectors), and how to undo the change. "
+        "Entries also go to syslog");
     man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
              "the plan of each change, saved before it starts so that an interrupted change can be "
              "resumed or undone");

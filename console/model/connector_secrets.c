@@ -6,8 +6,25 @@
 /* With more than MAX_SCRUBBED_SECRETS, a connector's messages are masked as a whole. */
 enum { MAX_SCRUBBED_SECRETS = 256, SECRET_NAME_BYTES = 64, MAX_PLUGIN_CLASSES = 1000 };
 
-/* Tests the end of a name, without regard to case and punctuation. */
-static bool names_secret(const char *name, size_t size)
+#define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
+/* The characters of a bearer token (RFC 6750), without its padding. */
+#define TOKEN_CHARACTERS LOWER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/"
+
+/* Unlike a name, random text in hex or base64 often changes between digits and letter cases. */
+static bool looks_random(const char *text, size_t size)
+{
+    size_t digit_changes = 0, case_changes = 0;
+    for (size_t i = 1; i < size; i++) {
+        unsigned char a = (unsigned char)text[i - 1], b = (unsigned char)text[i];
+        digit_changes += (isdigit(a) && isalpha(b)) || (isalpha(a) && isdigit(b));
+        case_changes += islower(a) && isupper(b);
+    }
+    return size >= 16 && digit_changes > 1 && digit_changes + case_changes >= MAX(4, size / 6);
+}
+
+/* Tests the end of a name, without regard to case and punctuation. For an ambiguous name, such as
+ * "partition.key", the start of `value` decides. */
+static bool names_secret(const char *name, size_t size, const char *value)
 {
     static const char *const words[] = {
         "passw",      "passphrase", "pwd",       "secret",     "token",         "credential",
@@ -17,13 +34,21 @@ static bool names_secret(const char *name, size_t size)
     static const char *const endings[] = {
         "url",  "class",   "provider",  "source",      "path",      "location",
         "type", "enabled", "exception", "resumetoken", "pagetoken", "continuationtoken"};
+    static const char *const last_words[] = {
+        "pass",         "cookie",  "cookies",   "jsessionid", "saskey",     "subscriptionkey",
+        "functionskey", "authkey", "masterkey", "licensekey", "signingkey", "hmackey"};
     char plain[SECRET_NAME_BYTES + 1] = "";
     for (size_t i = size - MIN(size, SECRET_NAME_BYTES), n = 0; i < size; i++) {
         if (isalnum((unsigned char)name[i])) {
             plain[n++] = (char)tolower((unsigned char)name[i]);
         }
     }
-    return ends_with(plain, "pass") || str_equal(plain, "sig") ||
+    if ((ends_with(plain, "key") || ends_with(plain, "auth")) &&
+        looks_random(value, strspn(value, TOKEN_CHARACTERS))) {
+        return true;
+    }
+    return ARRAY_ANY(word, last_words, ARRAY_LENGTH(last_words), ends_with(plain, *word)) ||
+           str_equal(plain, "sig") ||
            (strlen(plain) >= strlen("pwd") &&
             ARRAY_ANY(word, words, ARRAY_LENGTH(words), strstr(plain, *word) != NULL) &&
             !ARRAY_ANY(end, endings, ARRAY_LENGTH(endings), ends_with(plain, *end)));
@@ -43,6 +68,22 @@ static size_t placeholders_size(const char *text)
     return (size_t)(at - text);
 }
 
+/* These names are those of secrets only in a URL's query. "${key}" is a connector's template. */
+static bool is_secret_parameter(const char *text, const char *name, const char *value)
+{
+    static const char *const names[] = {"key=", "code=", "auth=", "appid="};
+    return name > text && strchr("?&", name[-1]) != NULL && !starts_with(value, "${") &&
+           ARRAY_ANY(n, names, ARRAY_LENGTH(names), strncasecmp(name, *n, strlen(*n)) == 0);
+}
+
+/* Returns the characters that can end `value`, which follows `name` and `separator`. */
+static const char *value_terminators(const char *name, char separator, const char *value)
+{
+    const char *quote = *value == '"' ? "\"" : *value == '\'' ? "'" : *value == '{' ? "}" : NULL;
+    bool is_header = separator == ':' || strncasecmp(name, "cookie", strlen("cookie")) == 0;
+    return quote != NULL ? quote : is_header ? ",\n" : "&; \n";
+}
+
 /* Returns the value after the '=' or ':' at `at`, if the name before it is that of a secret. */
 static const char *assigned_secret(const char *text, const char *at, size_t *size)
 {
@@ -58,19 +99,19 @@ static const char *assigned_secret(const char *text, const char *at, size_t *siz
     size_t digits = strspn(at + 1, "0123456789");
     bool is_port =
         *at == ':' && digits > 0 && digits <= 5 && strchr("/,;?) ", at[1 + digits]) != NULL;
-    if (is_port || !names_secret(name, (size_t)(at - name))) {
+    const char *ends = value_terminators(name, *at, value);
+    value += *value != '\0' && strchr("\"'{", *value) != NULL;
+    if (is_port || !(names_secret(name, (size_t)(at - name), value) ||
+                     is_secret_parameter(text, name, value))) {
         return NULL;
     }
-    const char *quote = *value == '"' ? "\"" : *value == '\'' ? "'" : *value == '{' ? "}" : NULL;
-    const char *ends = quote != NULL ? quote : *at == ':' ? ",\n" : "&; \n";
-    value += quote != NULL;
     for (*size = 0; strchr(ends, value[*size]) == NULL;) {
         *size += value[*size] == '\\' && value[*size + 1] != '\0' ? 2 : 1;
     }
     return value;
 }
 
-/* Returns the first secret inside `text` and sets its size, or returns NULL. */
+/* Finds the password in a URL, or the value after a secret's name. */
 static const char *embedded_secret(const char *text, size_t *size)
 {
     const char *c = text, *end = NULL; /* The scan for '@' resumes at `c`, so it stays linear. */
@@ -111,6 +152,85 @@ static const char *embedded_secret(const char *text, size_t *size)
     }
     return NULL;
 }
+
+/* Finds the body of a private key in PEM or OpenPGP format. Its last line may have been cut off. */
+static const char *find_private_key(const char *text, size_t *size)
+{
+    for (const char *at = text; (at = strstr(at, "-----BEGIN ")) != NULL;) {
+        const char *label = at + strspn(at, "-");
+        at = label + strcspn(label, "-");
+        if (memmem(label, (size_t)(at - label), "PRIVATE", strlen("PRIVATE")) != NULL) {
+            const char *body = at + strspn(at, "-"), *end = strstr(body, "-----END ");
+            *size = end != NULL ? (size_t)(end - body) : strlen(body);
+            return body;
+        }
+    }
+    return NULL;
+}
+
+/* Finds the credentials after an HTTP authentication scheme, or a token with a known prefix. */
+static const char *find_token(const char *text, size_t *size)
+{
+    /* The first three begin a JWT, and the fourth a PEM file in base64. */
+    static const char *const prefixes[] = {"eyJhbGci", "eyJ0eXAi", "eyJraWQi",    "LS0tLS1CRUdJTi",
+                                           "AIza",     "ghp_",     "github_pat_", "glpat-",
+                                           "xoxb-",    "xoxp-",    "sk_live_"};
+    static const char *const schemes[] = {"Token ", "token ", "ApiKey ", "Splunk "};
+    enum { MIN_TOKEN_BYTES = 24 }; /* This excludes Kafka's ids, which can have any prefix. */
+    const char *previous = "";
+    for (const char *at = text; (at = strpbrk(at, TOKEN_CHARACTERS)) != NULL; at += *size) {
+        *size = strspn(at, TOKEN_CHARACTERS);
+        bool is_credential = previous + strspn(previous, TOKEN_CHARACTERS) + 1 == at &&
+                             (strncasecmp(previous, "Bearer ", strlen("Bearer ")) == 0 ||
+                              starts_with(previous, "Basic "));
+        /* "Bearer token has expired." has no secret. */
+        bool is_prose =
+            1 + strspn(at + 1, LOWER_CASE ".") == *size && (previous != text || at[*size] != '\0');
+        if ((is_credential && !is_prose) ||
+            (*size >= MIN_TOKEN_BYTES &&
+             (ARRAY_ANY(p, prefixes, ARRAY_LENGTH(prefixes), starts_with(at, *p)) ||
+              (ARRAY_ANY(s, schemes, ARRAY_LENGTH(schemes), starts_with(previous, *s)) &&
+               looks_random(at, *size))))) {
+            *size += strspn(at + *size, "=");
+            return at;
+        }
+        previous = at;
+    }
+    return NULL;
+}
+
+/* Finds the rest of an HTTP URL's path, after a webhook's host or segment or from a random one. */
+static const char *find_secret_path(const char *text, size_t *size)
+{
+    static const char *const hooks[] = {"hook.", "hooks.", "hook/", "hooks/"};
+    for (const char *at = text; (at = strstr(at, "http")) != NULL;) {
+        at += strspn(at, LOWER_CASE);
+        if (!starts_with(at, "://")) {
+            continue;
+        }
+        at += strlen("://");
+        const char *end = at + strcspn(at, "?#$,\"' \t\r\n");
+        for (const char *next; (next = memchr(at, '/', (size_t)(end - at))) != NULL; at = next) {
+            size_t segment_size = strcspn(++next, "/?#$,\"' \t\r\n");
+            /* A UUID names an object, such as a tenant. A placeholder stands for the secret. */
+            bool is_uuid = segment_size == 36 && next[8] == '-';
+            bool is_hook =
+                *end != '$' && ARRAY_ANY(h, hooks, ARRAY_LENGTH(hooks),
+                                         memmem(at, (size_t)(next - at), *h, strlen(*h)) != NULL);
+            if (is_hook || (!is_uuid && looks_random(next, segment_size))) {
+                *size = (size_t)(end - next);
+                return next;
+            }
+        }
+        at = end;
+    }
+    return NULL;
+}
+
+/* Each returns the first secret of its kind inside `text` and sets its size, or returns NULL. Each
+ * takes linear time, because a trace can quote a record. */
+static const char *(*const finders[])(const char *text, size_t *size) = {
+    embedded_secret, find_private_key, find_token, find_secret_path};
 
 static enum connector_secrecy classify_in_plugin(json_t *types, const char *plugin,
                                                  const char *name)
@@ -183,9 +303,11 @@ bool connector_secret_lacks_types(const struct connector_secrets *s)
 
 static bool is_wholly_secret(const char *key, const char *value, const struct connector_secrets *s)
 {
+    bool is_webhook = strcasestr(key, "webhook") != NULL && strstr(value, "://") != NULL &&
+                      strstr(value, "${") == NULL;
     /* A JAAS config with placeholders has its options masked one by one. */
     return ((s != NULL && connector_secret_classify(s, key) != CONNECTOR_PLAIN) ||
-            names_secret(key, strlen(key))) &&
+            names_secret(key, strlen(key), value) || is_webhook) &&
            value[placeholders_size(value)] != '\0' &&
            !(ends_with(key, "jaas.config") && strstr(value, "${") != NULL);
 }
@@ -217,11 +339,26 @@ static void erase_occurrences(const char *text, char *copy, const char *secret, 
     }
 }
 
+/* Erases the secrets inside `source`, which is `text` itself or a value that it may quote. */
+static void erase_found_secrets(const char *text, char *copy, const char *source, int *left)
+{
+    FOR_EACH(find, finders, ARRAY_LENGTH(finders)) {
+        size_t size = 0;
+        for (const char *at = source; (at = (*find)(at, &size)) != NULL && (*left)-- > 0;
+             at += size) {
+            if (source == text) {
+                memset(copy + (at - text), 0, size);
+            } else {
+                erase_occurrences(text, copy, at, size);
+            }
+        }
+    }
+}
+
 const char *connector_secret_scrub(struct arena *arena, const char *text,
                                    const struct connector_secrets *s)
 {
     LOCAL_BYTES(out);
-    size_t size = 0;
     int left = MAX_SCRUBBED_SECRETS;
     if (text == NULL) {
         return NULL;
@@ -234,16 +371,10 @@ const char *connector_secret_scrub(struct arena *arena, const char *text,
             if (value != NULL && is_wholly_secret(key, value, s) && left-- > 0) {
                 erase_occurrences(text, copy, value, strlen(value));
             }
-            for (; value != NULL && (value = embedded_secret(value, &size)) != NULL && left-- > 0;
-                 value += size) {
-                erase_occurrences(text, copy, value, size);
-            }
+            erase_found_secrets(text, copy, text_or(value, ""), &left);
         }
     }
-    for (const char *at = text; (at = embedded_secret(at, &size)) != NULL && left-- > 0;
-         at += size) {
-        memset(copy + (at - text), 0, size);
-    }
+    erase_found_secrets(text, copy, text, &left);
     if (left < 0 || str_equal(copy, text)) {
         return left < 0 ? CONNECTOR_SECRET_MASK : text;
     }

@@ -1,8 +1,9 @@
 /* Hides the secrets in a connector's config, which Kafka Connect returns in clear text.
  *
  * A whole value is secret if its type is PASSWORD or cannot be read, or if its key suggests that.
- * Any other text may contain secrets, as in "//user:SECRET@host" or "password=SECRET". A config
- * provider's placeholder, such as ${file:/etc/db:password}, is not a secret (KIP-297). */
+ * Any other text may contain secrets, as in "//user:SECRET@host", "password=SECRET",
+ * "Bearer SECRET", a private key or a webhook's path. A config provider's placeholder, such as
+ * ${file:/etc/db:password}, is not a secret (KIP-297). */
 #pragma once
 
 #include <jansson.h>

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.console.test_ui_with_faulty_cluster import Mock, command
 from tests.support.certificates import Authority
-from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect
+from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect, undeclared_secrets
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
@@ -96,6 +96,19 @@ class Connect(unittest.TestCase):
         for plugin, status in ('Sign', 500), ('Sign', 404), ('Sink', 404), ('Sink', 403):
             self.connect.failures = [(plugin + '/config', status, 'no')] * 99
             self.assertRegex(self.run_command('connector describe archive'), '(?s)IOException: tried.*topics=orders.*report their type')
+
+    def test_undeclared_secrets(self):
+        self.connect.connectors['archive'].config.update(undeclared_secrets('hunter'))
+        self.connect.fail('archive', trace='Tried Bearer hunter-new' + ''.join(' hunter-%d' % i for i in range(8)))
+        cause = 'Tried Bearer' + ' [hidden]' * 9
+        for form in 'table', 'json', 'csv':
+            self.assertIn(cause, self.run_command('connector describe archive --format ' + form))
+        self.assertIn('Tried Bearer [hidden]', self.run_command('cluster check', 1))
+        terminal = self.open_console()
+        terminal.expect('Tried Bearer')
+        terminal.keys(':connector describe archive')
+        terminal.keys('Enter')
+        self.assertNotIn('hunter', terminal.expect('url.c=https://hooks').string)
 
     def test_replaced_secret_stays_hidden(self):
         self.connect.fail('archive', trace=LEAK)

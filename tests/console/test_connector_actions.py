@@ -13,7 +13,7 @@ import unittest
 import pytest
 
 from tests.support.cluster import Broker
-from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect
+from tests.support.mock_connect import BROKEN, SINK, SOURCE, MockConnect, undeclared_secrets
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
@@ -244,6 +244,21 @@ class Actions(unittest.TestCase):
         self.refuse('alter-config a url=db://ann:[hidden]@other/a', 'is masked')
         self.refuse('alter-config a unlock.phrase SECRET', 'no such setting')
         self.refuse('alter-config a name=b', 'renamed')
+
+    def test_undeclared_secrets(self):
+        connector = self.sink(x='old-value', **undeclared_secrets('SECRET'))
+        before = dict(connector.config)
+        self.write(json.loads(self.do('describe a --format json'))['config'])
+        self.do('alter-config a @file x=new-value "header.a=Bearer SECRET-9"')
+        self.do(UNDO, 1, '1 restored, 1 left out')
+        self.assertEqual(connector.config, {**before, 'header.a': 'Bearer SECRET-9'})
+        self.connect.failures = [('PATCH', 400, 'bad-value is invalid')]
+        self.do('alter-config a x=bad-value', 1, 'bad-value is invalid')
+        self.do('delete a --confirm a')
+        self.refuse(UNDO, 'has secrets')
+        audit = next(self.root.glob('state/**/audit.jsonl')).read_text()
+        self.assertIn('header.a', audit)
+        self.assertNotIn('-value', audit)
 
     def test_worker_without_patch(self):
         connector, route = self.sink(x='1', **SECRETS), self.connect.route

@@ -454,3 +454,11 @@ if __name__ == '__main__':
     connect.add_many(int(sys.argv[1]) if sys.argv[1:] else 4)
     print(connect.url, flush=True)
     connect.closed.wait()
+
+
+def undeclared_secrets(word):
+    """Returns settings that no plug-in declares as passwords. Their secrets are WORD-0 to WORD-7."""
+    forms = {'tls.client.key': '-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----', 'eventhubs.sas.key': '%s',
+             'header.a': 'Bearer %s', 'header.b': 'Cookie: %s', 'header.c': 'Ocp-Apim-Subscription-Key: %s',
+             'url.a': 'https://h/a?key=%s', 'url.b': 'https://h/a?code=%s', 'url.c': 'https://hooks.example/%s'}
+    return {key: form % f'{word}-{i}' for i, (key, form) in enumerate(forms.items())}

@@ -97,6 +97,9 @@ struct action_ops {
     const char *(*advice)(enum kafka_error code);
     /* Replaces `advice` for a kind with a `rest_service`. Default: say that nothing was changed. */
     const char *(*rest_advice)(int16_t http_status);
+    /* Its values may hold secrets that were not recognized, so the audit log omits them, and also
+     * the server's messages, which may quote them. */
+    bool has_sensitive_values;
 
     /* The journal keeps the spec's topic, broker and group, and the fields of each row that
      * action.h marks as journaled. To undo or resume an entry, the engine makes a spec of the

@@ -253,8 +253,10 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
     json_t *o = json_object();
     if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
         journal_set(o, "name", json_text_encode(row->topic));
-        journal_set(o, "old", json_text_encode(row->from_text));
-        journal_set(o, "new", json_text_encode(row->to_text));
+        if (!a->spec.ops->has_sensitive_values) {
+            journal_set(o, "old", json_text_encode(row->from_text));
+            journal_set(o, "new", json_text_encode(row->to_text));
+        }
         if (row->partition >= 0) {
             journal_set(o, "partition", json_integer(row->partition));
         }
@@ -491,8 +493,10 @@ void journal_write_response(struct journal *l, const struct action *a,
                       : a->spec.ops->rest_service != NULL ? response->why
                                                           : kafka_error_name(response->code);
     journal_set(o, "result", json_text_encode(result));
-    journal_set(o, "error", json_text_encode(why));
-    journal_set(o, "message", json_text_encode(response->message));
+    if (!a->spec.ops->has_sensitive_values) {
+        journal_set(o, "error", json_text_encode(why));
+        journal_set(o, "message", json_text_encode(response->message));
+    }
     if (append_audit(l, o, &text) != ERR_NONE) {
         write_syslog(l, a, LOG_ERR, text.text);
     }

@@ -6,41 +6,80 @@
 
 #include "console/model/connector_secrets.h"
 
+#define RANDOM           "f4k3F4K3f4k3F4K3f4k3F4K3"
+#define PEM(label, body) "-----BEGIN " label "-----" body "-----END " label "-----"
+
+/* The key, the value, and the result if it differs. */
+static const char *const values[][3] = {
+    {"connection.password", "a b", "[hidden]"},
+    {"aws.secretAccessKey", "x", "[hidden]"},
+    {"value.converter.basic.auth.user.info", "u:p", "[hidden]"},
+    {"value.converter.basic.auth.user.info", "${env:U}:${env:P}"},
+    {"value.converter.basic.auth.credentials.source", "USER_INFO"},
+    {"key.converter", "org.example.Converter"},
+    {"password", ""},
+    {"password", "${file:/etc/secrets:password}"},
+    {"password", "${env:P}x", "[hidden]"},
+    {"password", "${plain}", "[hidden]"},
+    {"a.sasl.jaas.config", "M required pin=\"x\";", "[hidden]"},
+    {"a.sasl.jaas.config", "M required password=\"${env:P}\";"},
+    {"a.sasl.jaas.config", "M u=\"${env:U}\" password=\"a\\\" b\";",
+     "M u=\"${env:U}\" password=\"[hidden]\";"},
+    {"uri", "mongodb://u:p@s/s@h:1/d?w=1", "mongodb://u:[hidden]@h:1/d?w=1"},
+    {"uri", "mongodb://${env:U}:${env:P}@h"},
+    {"url", "https://key@h/", "https://[hidden]@h/"},
+    {"url", "https://token-server:8443/a"},
+    {"url", "jdbc:x://h:1/d?password=p&ssl=true", "jdbc:x://h:1/d?password=[hidden]&ssl=true"},
+    {"url", "x://h:1;user=a@b;Password={c@;d};e=f", "x://h:1;user=a@b;Password={[hidden]};e=f"},
+    {"url", "jdbc:oracle:thin:u/p@h:1", "jdbc:oracle:thin:u/[hidden]@h:1"},
+    {"headers", "Authorization: Bearer x,A: b", "Authorization: [hidden],A: b"},
+    {"", "{\"resume_token\":\"x\"}"},
+    {"body", "{\"api_key\": \"x\"}", "{\"api_key\": \"[hidden]\"}"},
+    {"", "a.BadTokenException: expired\n\tat a.B.c(Token.java:12)"},
+    {"tls.client.key", PEM("EC PRIVATE KEY", "\nfake\n"), PEM("EC PRIVATE KEY", "[hidden]")},
+    {"", "cut: -----BEGIN PRIVATE KEY-----\nfa", "cut: -----BEGIN PRIVATE KEY-----[hidden]"},
+    {"tls.ca", PEM("CERTIFICATE", "\nfake\n")},
+    {"tls.client.key", "/etc/tls/client2.key"},
+    {"eventhubs.sas.key", "x", "[hidden]"},
+    {"eventhubs.sas.key.name", "sender"},
+    {"eventhubs.sas.key", "${file:/etc/s:key}"},
+    {"vendor.key", RANDOM "==", "[hidden]"},
+    {"partition.key", "customerAccountRegionIdV2"},
+    {"key.converter", "org.example.s3.Base64ToUtf8V2Converter"},
+    {"client.id", RANDOM},
+    {"header", "Bearer fake", "Bearer [hidden]"},
+    {"header", "Bearer ${env:T}"},
+    {"header", "Basic ZmFrZQ==", "Basic [hidden]"},
+    {"header", "Token " RANDOM, "Token [hidden]"},
+    {"headers", "Authorization=Bearer fake1", "Authorization=[hidden] [hidden]"},
+    {"", "Bearer token has expired. Use Basic Authentication."},
+    {"", "got eyJhbGciFAKE.FAKEFAKE.FAKE, not", "got [hidden], not"},
+    {"headers", "Cookie: a=b; c=d,A: b", "Cookie: [hidden],A: b"},
+    {"headers", "Cookie=a=b; c=d", "Cookie=[hidden]"},
+    {"cookie.policy", "none"},
+    {"headers", "Ocp-Apim-Subscription-Key:x", "Ocp-Apim-Subscription-Key:[hidden]"},
+    {"headers", "{\"X-Key\":\"" RANDOM "\"}", "{\"X-Key\":\"[hidden]\"}"},
+    {"url", "https://h/a?key=x&code=y&n=1", "https://h/a?key=[hidden]&code=[hidden]&n=1"},
+    {"url", "https://h/a?key=${key}&sort_key=id&code=${env:C}"},
+    {"", "Record(key=7) failed with code=500"},
+    {"url", "https://hooks.example/services/a/b", "https://hooks.example/[hidden]"},
+    {"url", "https://h/api/webhooks/1/x?a=b", "https://h/api/webhooks/[hidden]?a=b"},
+    {"url", "https://h/v1/" RANDOM "/send", "https://h/v1/[hidden]"},
+    {"chat.webhook.url", "https://h/x", "[hidden]"},
+    {"chat.webhook.url", "https://hooks.example/services/${env:P}"},
+    {"url", "https://hooks.example/"},
+    {"url", "https://h/1a2b3c4d-1a2b-1a2b-1a2b-1a2b3c4d5e6f/oauth2/v2.0/token"},
+};
+
 static void test_masks_values(UNUSED void **state)
 {
-    /* The key, the value, and the result if it differs. */
-    static const char *const cases[][3] = {
-        {"connection.password", "a b", "[hidden]"},
-        {"aws.secretAccessKey", "x", "[hidden]"},
-        {"value.converter.basic.auth.user.info", "u:p", "[hidden]"},
-        {"value.converter.basic.auth.user.info", "${env:U}:${env:P}"},
-        {"value.converter.basic.auth.credentials.source", "USER_INFO"},
-        {"key.converter", "org.example.Converter"},
-        {"password", ""},
-        {"password", "${file:/etc/secrets:password}"},
-        {"password", "${env:P}x", "[hidden]"},
-        {"password", "${plain}", "[hidden]"},
-        {"a.sasl.jaas.config", "M required pin=\"x\";", "[hidden]"},
-        {"a.sasl.jaas.config", "M required password=\"${env:P}\";"},
-        {"a.sasl.jaas.config", "M u=\"${env:U}\" password=\"a\\\" b\";",
-         "M u=\"${env:U}\" password=\"[hidden]\";"},
-        {"uri", "mongodb://u:p@s/s@h:1/d?w=1", "mongodb://u:[hidden]@h:1/d?w=1"},
-        {"uri", "mongodb://${env:U}:${env:P}@h"},
-        {"url", "https://key@h/", "https://[hidden]@h/"},
-        {"url", "https://token-server:8443/a"},
-        {"url", "jdbc:x://h:1/d?password=p&ssl=true", "jdbc:x://h:1/d?password=[hidden]&ssl=true"},
-        {"url", "x://h:1;user=a@b;Password={c@;d};e=f", "x://h:1;user=a@b;Password={[hidden]};e=f"},
-        {"url", "jdbc:oracle:thin:u/p@h:1", "jdbc:oracle:thin:u/[hidden]@h:1"},
-        {"headers", "Authorization: Bearer x,A: b", "Authorization: [hidden],A: b"},
-        {"", "{\"resume_token\":\"x\"}"},
-        {"body", "{\"api_key\": \"x\"}", "{\"api_key\": \"[hidden]\"}"},
-        {"", "a.BadTokenException: expired\n\tat a.B.c(Token.java:12)"},
-    };
     LOCAL_ARENA(arena);
-    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
-        const char *masked = connector_secret_mask(&arena, cases[i][0], cases[i][1], NULL);
-        assert_string_equal(masked, cases[i][cases[i][2] != NULL ? 2 : 1]);
-        assert_int_equal(masked == cases[i][1], cases[i][2] == NULL);
+    for (size_t i = 0; i < ARRAY_LENGTH(values); i++) {
+        const char *masked = connector_secret_mask(&arena, values[i][0], values[i][1], NULL);
+        assert_string_equal(masked, values[i][values[i][2] != NULL ? 2 : 1]);
+        assert_int_equal(masked == values[i][1], values[i][2] == NULL);
+        /* A bundle masks the output of commands again. */
+        assert_string_equal(connector_secret_mask(&arena, values[i][0], masked, NULL), masked);
     }
 }
 
