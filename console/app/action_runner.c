@@ -51,7 +51,9 @@ static void set_poll_scope(struct runner *p)
     } else {
         action_poll_scope(p->action, &scope);
     }
-    scope.standard_apis = scope.history == NULL || p->options->target.standard_apis;
+    scope.connect = (scope.parts >> MODEL_CONNECT & 1) != 0 ? p->options->target.settings : NULL;
+    scope.standard_apis =
+        (scope.history == NULL && scope.survey_id == 0) || p->options->target.standard_apis;
     scope.broken_links &= !p->options->target.standard_apis;
     poll_set_scope(p->session.poll, &scope);
 }
@@ -188,6 +190,7 @@ static bool open_action(struct runner *p, const struct model *m)
         session_set_deadline(&p->session,
                              p->options->timeout_ms + p->action->spec.ops->extra_timeout_ms);
     }
+    p->action->awaits_survey = true;
     p->action->command_config = p->options->target.command_config;
     p->action->protected_name = target.is_protected ? target.context : NULL;
     return true;
@@ -197,6 +200,7 @@ static bool open_action(struct runner *p, const struct model *m)
  * duration of a copy also depends on the throttle. */
 static void plan(struct runner *p, const struct model *m)
 {
+    bool was_surveying = p->action->plan.survey != NULL;
     if (p->spec == NULL) {
         action_on_snapshot(p->action, m);
     } else if (!open_action(p, m)) {
@@ -204,13 +208,17 @@ static void plan(struct runner *p, const struct model *m)
         return;
     }
     set_poll_scope(p);
+    if (was_surveying ? m->survey_id != 0 : p->action->plan.survey != NULL) {
+        /* A broker that is slow to answer the survey must not use up the time of the change. */
+        session_set_deadline(&p->session, p->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+    }
     if (p->action->state == ACTION_OUTCOME) {
         err_set(&p->start_error, "%s", p->action->headline);
         action_free(p->action);
         finish(p);
     } else if (p->action->plan.pending || throttle_awaits_rates(p->action, m, 1)) {
         executor_query(&p->executor);
-    } else {
+    } else if (p->action->plan.survey == NULL) {
         start(p);
     }
 }

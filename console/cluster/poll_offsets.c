@@ -51,15 +51,37 @@ static void on_offsets_for_time(struct call *c, const void *response)
     apply_offsets_for_time(c->poll->draft, c->at_ms, response);
 }
 
-/* Sends ListOffsets by timestamp if the scope has one. */
-static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b)
+/* Sends ListOffsets by timestamp unless `at_ms` is 0. */
+static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b,
+                                     int64_t at_ms)
 {
-    for (size_t i = 0; p->scope.at_ms != 0 && i < b->count; i++) {
+    for (size_t i = 0; at_ms != 0 && i < b->count; i++) {
         struct call *c = poll_call_new(p, b->requests[i].broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS,
                                        on_offsets_for_time);
-        c->at_ms = p->scope.at_ms;
+        c->at_ms = at_ms;
         c->request = list_offsets_build(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena);
         poll_call_send(c, 1);
+    }
+}
+
+static void request_lookups(struct poll *p)
+{
+    struct list_offsets_builder builders[POLL_MAX_LOOKUP_TIMES] = {0};
+    int64_t times[POLL_MAX_LOOKUP_TIMES] = {0};
+    FOR_EACH(n, p->scope.lookups, p->scope.lookup_count) {
+        const struct model_topic *t = model_find_topic(p->draft, n->name);
+        int at = FIND_INDEX(i, POLL_MAX_LOOKUP_TIMES, times[i] == 0 || times[i] == n->number);
+        for (int i = 0; t != NULL && at >= 0 && i < t->partition_count; i++) {
+            const struct model_partition *part = &t->partitions[i];
+            times[at] = n->number;
+            if (part->leader != MODEL_NO_BROKER && poll_can_call(p, part->leader)) {
+                list_offsets_builder_add(&builders[at], part->leader, t->name, part->partition);
+            }
+        }
+    }
+    for (int i = 0; i < POLL_MAX_LOOKUP_TIMES; i++) {
+        request_offsets_for_time(p, &builders[i], times[i]);
+        list_offsets_builder_free(&builders[i]);
     }
 }
 
@@ -207,6 +229,7 @@ void poll_request_watermarks(struct poll *p)
     list_offsets_builder_free(&b);
     /* If this later lookup finds no record, all records below the high watermark are older. */
     collect(p, MARK_TIMESTAMP, true, &b);
-    request_offsets_for_time(p, &b);
+    request_offsets_for_time(p, &b, p->scope.at_ms);
     list_offsets_builder_free(&b);
+    request_lookups(p);
 }

@@ -13,6 +13,11 @@ void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t p
     add_name(&w->partitions, &w->partition_count, topic, partition);
 }
 
+void poll_scope_add_lookup(struct poll_scope *w, const char *topic, int64_t at_ms)
+{
+    add_name(&w->lookups, &w->lookup_count, topic, at_ms);
+}
+
 void poll_scope_add_group(struct poll_scope *w, const char *group)
 {
     add_name(&w->groups, &w->group_count, group, 0);
@@ -58,6 +63,7 @@ void poll_scope_free(struct poll_scope *w)
     free_names(w->settings, w->setting_count);
     free_names(w->partitions, w->partition_count);
     free_names(w->groups, w->group_count);
+    free_names(w->lookups, w->lookup_count);
     mem_free(w->connector);
     memset(w, 0, sizeof *w);
 }

@@ -277,12 +277,13 @@ static void begin_pass(struct poll *p, struct statistics_source *s, int32_t sect
     request_page(p, s, sections, NULL);
 }
 
-static void drop_stopped_brokers(struct poll *p)
+/* Kafka's APIs take over the partitions and groups of a source that is dropped. */
+static void drop_unused_sources(struct poll *p)
 {
     struct statistics_poll *all = &p->statistics;
     size_t kept = 0;
     for (size_t i = 0; i < all->source_count; i++) {
-        if (model_broker_is_alive(p->draft, all->sources[i].broker)) {
+        if (!p->scope.standard_apis && model_broker_is_alive(p->draft, all->sources[i].broker)) {
             all->sources[kept++] = all->sources[i];
         } else {
             forget_source(p, &all->sources[i]);
@@ -294,7 +295,7 @@ static void drop_stopped_brokers(struct poll *p)
 void poll_request_statistics(struct poll *p)
 {
     struct statistics_poll *all = &p->statistics;
-    drop_stopped_brokers(p);
+    drop_unused_sources(p);
     int32_t sections = p->scope.standard_apis ? 0 : wanted_sections(p);
     for (int i = 0; sections != 0 && i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];

@@ -247,6 +247,17 @@ static int64_t sweep_ms(const struct poll *p)
     return MIN(total_ms, MAX_SWEEP_MS);
 }
 
+/* Kafka Connect is polled apart from the brokers, and gets a few more polls to respond. */
+static void complete_survey(struct poll *p)
+{
+    enum { MAX_SURVEY_POLLS = 3 };
+    if (p->scope.survey_id != 0 &&
+        (!connect_poller_is_loading(p->connect) || ++p->survey_polls >= MAX_SURVEY_POLLS)) {
+        p->draft->survey_id = p->scope.survey_id;
+        p->survey_polls = 0;
+    }
+}
+
 static void publish(struct poll *p)
 {
     report_overdue_calls(p);
@@ -263,6 +274,7 @@ static void publish(struct poll *p)
     struct model *done = p->draft;
     done->loading = done->first_ms == 0 && p->stage != STAGE_COUNT;
     if (p->stage == STAGE_COUNT) {
+        complete_survey(p);
         poll_detect_quorum_loss(p);
         apply_high_watermark_holders(done);
         done->sweep_ms = sweep_ms(p);
@@ -788,7 +800,8 @@ static bool scope_has_unread(const struct poll *p, const struct poll_scope *scop
 
 void poll_set_scope(struct poll *p, struct poll_scope *scope)
 {
-    if (!p->paused && scope_has_unread(p, scope)) {
+    bool starts_survey = scope->survey_id != 0 && scope->survey_id != p->scope.survey_id;
+    if (starts_survey || (!p->paused && scope_has_unread(p, scope))) {
         poll_now(p);
     }
     poll_scope_free(&p->next_scope);

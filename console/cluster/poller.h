@@ -53,6 +53,7 @@ enum {
     POLL_LOG_DIRS_EVERY_MS = 30000,
     POLL_SETTINGS_EVERY_MS = 10000,
     POLL_MAX_TOPIC_SETTINGS = 2000, /* The topics whose complete configs one poll reads. */
+    POLL_MAX_LOOKUP_TIMES = 16,
     /* Above this size, metadata, configs and log directories are not read while the brokers report
      * no change, except once in POLL_UNCHANGED_EVERY_MS. */
     POLL_SMALL_PARTITIONS = 200,
@@ -101,6 +102,11 @@ struct poll_scope {
     int group_count;
     /* A timestamp to look up in those partitions and in those that the groups consume, or 0. */
     int64_t at_ms;
+    /* Topics with a timestamp of their own in `number`. A poll looks up POLL_MAX_LOOKUP_TIMES. */
+    struct poll_name *lookups;
+    int lookup_count;
+    /* A new value other than 0 starts a poll, at whose end it appears in model.survey_id. */
+    int64_t survey_id;
     /* The topics and brokers whose configs to fetch. A broker has an empty name and its id in
      * `number`. A topic name may be a pattern (model_topic_matches()). */
     struct poll_name *settings;
@@ -134,6 +140,7 @@ struct poll_scope {
 };
 enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole topic. */
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
+void poll_scope_add_lookup(struct poll_scope *w, const char *topic, int64_t at_ms);
 void poll_scope_add_group(struct poll_scope *w, const char *group);
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker);
 void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,

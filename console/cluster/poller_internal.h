@@ -77,6 +77,7 @@ struct poll {
     struct poll_scope scope;
     /* The data that the UI has requested; replaces `scope` when the next poll starts. */
     struct poll_scope next_scope;
+    int survey_polls; /* The polls that the current survey has waited for Kafka Connect. */
     bool has_next_scope;
     int64_t interval_ms;
     int64_t stage_ms;

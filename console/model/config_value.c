@@ -58,6 +58,42 @@ bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX])
     return false;
 }
 
+int64_t config_value_scale(const char *name, int64_t value)
+{
+    int64_t factor = ends_with(name, ".hours")     ? 3600000
+                     : ends_with(name, ".minutes") ? 60000
+                     : ends_with(name, ".seconds") ? 1000
+                                                   : 1;
+    return value < 0 ? value : MIN(value, INT64_MAX / factor) * factor;
+}
+
+char *config_value_describe(const char *name, const char *value, char out[TEXT_MAX])
+{
+    static const struct unit units[] = {{86400000, "day"},
+                                        {3600000, "hour"},
+                                        {60000, "minute"},
+                                        {1000, "second"},
+                                        {1, "millisecond"}};
+    int64_t n = config_value_scale(name, config_value_number(value));
+    bool is_time = config_value_unit(name) == CONFIG_UNIT_MS || config_value_scale(name, 1) > 1;
+    bool is_size = config_value_unit(name) == CONFIG_UNIT_BYTES || ends_with(name, ".buffer.size");
+    if (value == NULL || (!is_time && !is_size)) {
+        return text_sanitize(text_or(value, "the default"), out);
+    }
+    if (n < 0 || n == INT64_MAX) {
+        return text_format(out, "%s", str_equal(value, "-2") ? "the total retention" : "unlimited");
+    }
+    const struct unit *unit = units;
+    while (unit->factor > MAX(n, 1)) {
+        unit++;
+    }
+    double count = (double)n / (double)unit->factor;
+    char *number = TEXT_FORMAT(count < 10 ? "%.2g" : "%.0f", count);
+    return is_size
+               ? text_size(n, out)
+               : text_format(out, "%s %s%s", number, unit->name, str_equal(number, "1") ? "" : "s");
+}
+
 int64_t config_value_number(const char *text)
 {
     int64_t number = 0;

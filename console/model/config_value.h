@@ -10,6 +10,12 @@ enum config_unit config_value_unit(const char *name);
  * units.h parses back to the same number. Returns false, leaving `out` empty, if the config has no
  * unit or the number has no simpler form. */
 bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX]);
+/* Converts the value of a config in hours, minutes or seconds to milliseconds, saturating. Returns
+ * any other value as it is. */
+int64_t config_value_scale(const char *name, int64_t value);
+/* Formats a value for a sentence, rounded: "10 minutes", "1.5 GiB" or "unlimited". A value without
+ * a unit is only sanitized, and NULL is "the default". Returns `out`. */
+char *config_value_describe(const char *name, const char *value, char out[TEXT_MAX]);
 /* Returns the non-negative integer that is the whole of `text`, or -1. `text` may be NULL. */
 int64_t config_value_number(const char *text);
 /* Compares a value as it was sent with one that a broker reports; either may be NULL. Kafka's

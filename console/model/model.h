@@ -673,8 +673,9 @@ struct model {
     int history_source_count;
     struct model_event *recorded_events; /* The part of the timeline that is in a recording. */
     int recorded_event_count;
-    int64_t first_ms; /* When the console first polled this cluster, or 0. */
-    bool loading;     /* The first poll is still in progress. */
+    int64_t first_ms;  /* When the console first polled this cluster, or 0. */
+    int64_t survey_id; /* The latest poll_scope.survey_id whose poll is complete, or 0. */
+    bool loading;      /* The first poll is still in progress. */
     /* When each health condition was first seen, or 0 if it does not hold. */
     int64_t since_ms[MODEL_REASON_COUNT];
     /* The number of objects affected by each health condition. Set by model_freeze(). */

@@ -6,7 +6,6 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/actions/engine/undo.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 
@@ -33,6 +32,15 @@ static void add_details(struct lines *l, const struct action_plan *plan)
     }
 }
 
+static void add_consequences(struct lines *l, const struct action_plan *plan)
+{
+    enum style style = plan->confirm_name[0] != '\0' ? STYLE_WARNING : STYLE_NORMAL;
+    FOR_EACH(line, plan->consequences, plan->consequence_count) {
+        text_add(add_line(l, line->label, style), "%s%s", line->text,
+                 plan->survey != NULL && line == plan->consequences ? " (counting...)" : "");
+    }
+}
+
 static bool needs_name(const struct action *a)
 {
     return a->plan.possible && (a->plan.confirm_name[0] != '\0' || a->protected_name != NULL);
@@ -46,9 +54,7 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
     }
-    FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
-        text_add(add_line(l, line->label, STYLE_NORMAL), "%s", line->text);
-    }
+    add_consequences(l, &a->plan);
     add_details(l, &a->plan);
     if (a->plan.possible && copy_progress_applies(a)) {
         copy_progress_estimate(a, add_line(l, "duration", STYLE_NORMAL));
@@ -170,7 +176,7 @@ static void add_typing(struct lines *l, const struct action *a)
 {
     const struct action_panel *p = l->panel;
     const char *name = action_required_name(a);
-    if (a->plan.confirm_name[0] != '\0') {
+    if (a->plan.confirm_name[0] != '\0' && !action_reversible(a)) {
         text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
     }
     if (p->mistyped) {
@@ -234,6 +240,9 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
     } else if (action_is_running(a) && copy_progress_applies(a)) {
         add_copy_progress(&l, a);
     } else {
+        if (a->state == ACTION_TYPING) {
+            add_consequences(&l, &a->plan);
+        }
         add_details(&l, &a->plan);
         if (a->state == ACTION_RESUME_PROMPT) {
             text_add(add_line(&l, "", STYLE_WARNING),

@@ -17,7 +17,7 @@ struct action_line {
     const char *label; /* Empty if the line has no label. */
     char text[ACTION_LINE_BYTES];
     enum style style;
-    bool optional; /* The line is omitted in a small window. */
+    bool optional; /* The line is shortened or omitted in a small window. */
     bool one_line; /* The line is truncated instead of wrapped in a small window. */
 };
 

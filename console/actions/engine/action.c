@@ -207,7 +207,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
     plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
-    if (exists && plan->already_applied && a->spec.ops->is_fresh == action_reassignments_fresh &&
+    if (exists && plan->already_applied && a->spec.ops->reads_reassignments &&
         model_part_is_refused(&m->parts[MODEL_REASSIGNMENTS])) {
         return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
                         TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
@@ -262,7 +262,10 @@ static void open_preview(struct action *a, const struct action_plan *plan)
 enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text)
 {
-    struct action next = {.bootstrap = where, .spec = *spec};
+    struct action next = {.bootstrap = where,
+                          .spec = *spec,
+                          .survey_id = ++preview_count,
+                          .opened_ms = MAX(spec->now_ms, m->taken_ms)};
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
         err_set(text, "still running: %s", a->plan.title);
@@ -344,6 +347,7 @@ void action_poll_scope(const struct action *a, struct poll_scope *scope)
         return;
     }
     action_spec_poll_scope(&a->spec, scope);
+    consequences_poll_scope(a, scope);
     if (throttle_wants_rates(a)) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
@@ -671,12 +675,16 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state < ACTION_PREVIEW || a->state > ACTION_CHECKING) {
         return;
     }
-    bool exists = build_plan(a, &now, m, a->plan.pending ? NULL : &a->plan, &error);
-    if (a->plan.pending && exists) {
+    bool is_draft = a->plan.pending || (a->awaits_survey && a->plan.survey != NULL);
+    bool exists = build_plan(a, &now, m, is_draft ? NULL : &a->plan, &error);
+    if (is_draft && exists) {
         open_preview(a, &now);
         return;
     }
-    if (a->plan.pending) {
+    if (a->plan.survey != NULL && now.survey == NULL) {
+        consequences_update(&a->plan, &now);
+    }
+    if (is_draft) {
         finish_not_sent(a, error.text, "Nothing was changed.");
     } else if (a->state != ACTION_CHECKING) {
         a->outdated = !exists || (!a->plan.volatile_rows && is_outdated(&a->plan, &now));

@@ -257,6 +257,8 @@ struct action_plan {
     int consequence_count;
     struct action_figure figures[ACTION_MAX_FIGURES];
     int figure_count;
+    const struct survey_needs *survey; /* Not NULL while the figures await their poll. */
+    const char *undo_limit;            /* Follows "possible", as in "for 1 day"; or NULL. */
     /* Identifies the target (for example by topic id), to detect that it was recreated between the
      * preview and execution. It is not displayed. */
     char fingerprint[TEXT_MAX];
@@ -447,7 +449,10 @@ struct action {
     /* How many of the required names (cluster, then resource) the operator has typed correctly. */
     int typed_count;
     unsigned preview_id; /* Changes with each new preview; unique within the process. */
-    bool outdated;       /* The cluster has changed since the preview was built. */
+    int64_t survey_id;   /* Identifies the action's survey; see consequences.h. */
+    int64_t opened_ms;
+    bool awaits_survey; /* The caller shows no plan before the survey. Set after action_open(). */
+    bool outdated;      /* The cluster has changed since the preview was built. */
     /* The confirmed plan no longer matched the cluster, so a new plan is shown for confirmation. */
     bool replanned;
     int64_t confirmed_ms; /* When the operator confirmed the preview. */

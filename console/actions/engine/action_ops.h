@@ -43,8 +43,9 @@ struct action_ops {
      * if the data cannot be read. Default: action_cluster_fresh(). */
     bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                      char why[TEXT_MAX]);
-    /* The node that is_fresh() waits for, as in "the broker". Default: derived from is_fresh. */
+    /* The node that is_fresh() waits for, as in "the broker". Default: "all brokers". */
     const char *awaited_node;
+    bool reads_reassignments; /* "Nothing to do" is true only if they could be listed. */
     int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
     bool reads_store; /* Each request of its query or validation may take RECOVERY_TIMEOUT_MS. */
 
@@ -113,6 +114,12 @@ struct action_ops {
     bool checks_topic_ids;
     bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
 };
+
+/* The members of a kind that plans from the reassignments in progress, or from a group. */
+#define ACTION_READS_REASSIGNMENTS                                                                 \
+    .is_fresh = action_reassignments_fresh, .awaited_node = "the active controller",               \
+    .reads_reassignments = true
+#define ACTION_READS_GROUP .is_fresh = action_group_fresh, .awaited_node = "the group coordinator"
 
 /* Follows the definition of each table that has a name, so that journal entries can be traced back
  * to their kind. The linker collects the pointers in one section, as with FreeBSD's linker sets. */

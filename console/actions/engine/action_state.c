@@ -62,11 +62,7 @@ const char *action_required_name(const struct action *a)
 
 const char *action_awaited_node(const struct action *a)
 {
-    const struct action_ops *kind = a->spec.ops;
-    return kind->awaited_node != NULL                     ? kind->awaited_node
-           : kind->is_fresh == action_reassignments_fresh ? "the active controller"
-           : kind->is_fresh == action_group_fresh         ? "the group coordinator"
-                                                          : "all brokers";
+    return text_or(a->spec.ops->awaited_node, "all brokers");
 }
 
 /* The progress of a running action shows the rows by their index in the plan. */

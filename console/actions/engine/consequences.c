@@ -1,6 +1,39 @@
 #include "console/actions/engine/consequences.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/record_loss.h"
+#include "console/model/clients.h"
+#include "console/model/config_value.h"
+#include "console/model/connect.h"
+#include "console/model/security.h"
+#include "console/model/set_aside_report.h"
+
+enum { MAX_NAMED = 3, MAX_NAME_CELLS = 32 };
+
+/* What the survey must read besides the groups, the clients and the connectors. */
+struct survey_needs {
+    unsigned parts;
+    struct surveyed_topic {
+        const char *name;
+        int64_t cutoff_ms;
+        bool lacks_settings;
+    } * topics;
+    int topic_count;
+};
+
+struct review {
+    struct action_plan *plan;
+    const struct model *model;
+    struct record_loss loss;
+    unsigned types;    /* The plan's effects, with one bit per enum effect_type. */
+    unsigned stricter; /* One bit per enum retention_setting that the plan makes stricter. */
+};
+
+/* A list that names its first few items. */
+struct name_list {
+    char text[TEXT_MAX];
+    int count;
+};
 
 void consequences_declare(struct action_plan *plan, struct effect effect)
 {
@@ -38,17 +71,453 @@ void consequences_require_confirmation(struct action_plan *plan, const struct ac
     }
 }
 
-static void describe_undo(struct action_plan *plan, const struct action_ops *ops)
+static bool has_effect(const struct review *r, enum effect_type type)
 {
-    const char *reason = text_or(plan->irreversible, ops->undo == NULL ? ops->irreversible : NULL);
-    if (reason != NULL) {
-        text_add(consequences_add_line(plan, "undo"), "cannot be undone: %s", reason);
+    return (r->types >> type & 1) != 0;
+}
+
+static char *shorten_name(const char *name, char out[TEXT_MAX])
+{
+    return text_fit(name, MIN(text_cells(name), MAX_NAME_CELLS), TEXT_NAME, out);
+}
+
+static void add_name(struct name_list *list, const char *name)
+{
+    if (list->count++ < MAX_NAMED) {
+        text_add(list->text, "%s%s", list->count > 1 ? ", " : "", shorten_name(name, TEXT_BUFFER));
     }
 }
 
-void consequences_review(struct action_plan *plan, const struct action *a,
-                         UNUSED const struct model *m)
+/* Appends the list to `line`, and adds its length as the figure `plural`. */
+static void show_names(struct action_plan *plan, char line[TEXT_MAX], const char *plural,
+                       const struct name_list *list, bool is_complete)
+{
+    consequences_add_figure(plan, plural, is_complete ? list->count : MODEL_UNKNOWN);
+    text_add(line, "%s", line[0] == '\0' ? "" : "; ");
+    if (list->count == 0) {
+        text_add(line, is_complete ? "no %s" : "%s unknown", plural);
+        return;
+    }
+    text_add(line, "%.*s %s", (int)strlen(plural) - (list->count == 1), plural, list->text);
+    if (list->count > MAX_NAMED) {
+        text_add(line, " and %s more", TEXT_COUNT(list->count - MAX_NAMED));
+    }
+    text_add(line, "%s", is_complete ? "" : " and perhaps others");
+}
+
+static char *format_amount(int64_t count, char out[TEXT_MAX])
+{
+    double millions = (double)count / 1e6;
+    return millions >= 1000 ? text_format(out, "%.1f billion", millions / 1000)
+           : millions >= 1  ? text_format(out, "%.1f million", millions)
+                            : text_count(count, out);
+}
+
+/* ListGroups silently omits the groups that a restricted user may not describe. */
+static bool knows_all_groups(const struct model *m)
+{
+    return m->parts[MODEL_GROUPS].state == MODEL_READ && !m->security.restricted &&
+           ARRAY_ALL(g, m->groups, m->group_count, g->offsets_state == MODEL_READ);
+}
+
+static bool knows_all_clients(const struct model *m)
+{
+    return !clients_describe_gap(m, TEXT_BUFFER) && clients_of(m)->omitted_count <= 0;
+}
+
+/* Names the group that misses the most, and counts the others. */
+static void describe_unread(const struct review *r, char line[TEXT_MAX])
+{
+    const char *slowest = "";
+    int64_t most = 0;
+    int count = 0;
+    FOR_EACH(g, r->model->groups, r->model->group_count) {
+        int64_t unread = record_loss_count_unread(&r->loss, r->model, g);
+        count += unread > 0;
+        slowest = unread > most ? g->group : slowest;
+        most = MAX(most, unread);
+    }
+    bool is_known =
+        r->loss.unknown_partitions == 0 && (r->loss.records == 0 || knows_all_groups(r->model));
+    if (count > 0) {
+        text_add(line, ", of which %s has not read %s", shorten_name(slowest, TEXT_BUFFER),
+                 format_amount(most, TEXT_BUFFER));
+    } else if (!is_known) {
+        text_add(line, ", which a group may not have read");
+    }
+    if (count > 1) {
+        text_add(line, "; %s more group%s will miss some", TEXT_COUNT(count - 1),
+                 text_plural(count - 1));
+    }
+    consequences_add_figure(r->plan, "unread_records", is_known ? most : MODEL_UNKNOWN);
+    consequences_add_figure(r->plan, "unread_groups", is_known ? count : MODEL_UNKNOWN);
+}
+
+/* Appends "7 days to 10 minutes: " if that is the plan's only change of these settings. */
+static void describe_change(const struct review *r, unsigned settings, char line[TEXT_MAX])
+{
+    char only[TEXT_MAX] = "";
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        if (e->type != EFFECT_CHANGES_SETTING ||
+            (settings >> record_loss_classify(e->key, e->old_value, e->new_value) & 1) == 0) {
+            continue;
+        }
+        char *change =
+            TEXT_FORMAT("%s to %s: ", config_value_describe(e->key, e->old_value, TEXT_BUFFER),
+                        config_value_describe(e->key, e->new_value, TEXT_BUFFER));
+        if (only[0] != '\0' && !str_equal(only, change)) {
+            return;
+        }
+        text_format(only, "%s", change);
+    }
+    text_add(line, "%s", only);
+}
+
+static void describe_records(const struct review *r)
+{
+    const struct record_loss *loss = &r->loss;
+    char *line = consequences_add_line(r->plan, "records");
+    bool hides = has_effect(r, EFFECT_HIDES_RECORDS);
+    int unknown = loss->unknown_partitions;
+    if (!has_effect(r, EFFECT_REMOVES_TOPIC)) {
+        describe_change(r, (1u << RETENTION_TIERING) - 1, line);
+    }
+    text_add(line, "%s ", hides ? "consumers lose" : "deletes");
+    if (loss->records == 0) {
+        text_add(line, "%s", unknown > 0 ? "an unknown number of records" : "no records now");
+    } else {
+        text_add(line, "%s %s record%s", r->stricter != 0 && !loss->compacts ? "about" : "up to",
+                 format_amount(loss->records, TEXT_BUFFER), text_plural(loss->records));
+    }
+    consequences_add_figure(r->plan, "records", unknown > 0 ? MODEL_UNKNOWN : loss->records);
+    describe_unread(r, line);
+    if (loss->records > 0 && unknown > 0) {
+        text_add(line, "; %s partition%s not counted", TEXT_COUNT(unknown), text_plural(unknown));
+    }
+    text_add(line, "%s", loss->compacts ? "; compaction keeps the last record of each key" : "");
+}
+
+static void describe_bytes(const struct review *r)
+{
+    int64_t local = r->loss.local_bytes;
+    int64_t remote = r->loss.remote_bytes;
+    consequences_add_figure(r->plan, "local_bytes", local);
+    consequences_add_figure(r->plan, "remote_bytes", remote);
+    if (local == 0 && remote == 0) {
+        return;
+    }
+    char *line = consequences_add_line(r->plan, "data");
+    const char *bound = r->loss.compacts ? "up to" : "about";
+    describe_change(r, 1u << RETENTION_LOCAL_MS | 1u << RETENTION_LOCAL_BYTES, line);
+    text_add(line, "%s on the brokers",
+             local < 0 ? "an unknown size" : TEXT_FORMAT("%s %s", bound, TEXT_SIZE(local)));
+    if (remote != 0) {
+        text_add(line, " and %s in remote storage",
+                 remote < 0 ? "an unknown size" : TEXT_SIZE(remote));
+    }
+    text_add(line, "%s", has_effect(r, EFFECT_REMOVES_TOPIC) ? "" : ", freed in whole segments");
+}
+
+static void describe_recovery(const struct review *r)
+{
+    static const char *const losses[] = {
+        [RETENTION_HOLD_MS] = "a deleted topic is erased sooner",
+        [RETENTION_HISTORY_MS] = "older recovery points are erased at once",
+        [RETENTION_BACKUP] = "backups end, and unless a topic is tiered, its backup is erased"};
+    char *line = NULL;
+    for (int id = RETENTION_HOLD_MS; id <= RETENTION_BACKUP; id++) {
+        if ((r->stricter >> id & 1) != 0) {
+            line = line != NULL ? line : consequences_add_line(r->plan, "recovery");
+            text_add(line, "%s", line[0] == '\0' ? "" : "; ");
+            describe_change(r, id == RETENTION_BACKUP ? 0 : 1u << id, line);
+            text_add(line, "%s", losses[id]);
+        }
+    }
+}
+
+static int64_t count_held_bytes(const struct model *m, const struct uuid *topic_id)
+{
+    int64_t bytes = 0;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct set_aside_report *report = set_aside_report_of(b);
+        if (!report->is_listed || set_aside_report_gap(m, b) != NULL || uuid_is_zero(topic_id)) {
+            return MODEL_UNKNOWN;
+        }
+        FOR_EACH(item, report->items, report->item_count) {
+            bytes = record_loss_sum(bytes,
+                                    uuid_equal(&item->topic_id, topic_id) ? item->size_bytes : 0);
+        }
+    }
+    return bytes;
+}
+
+static void describe_erasure(const struct review *r)
+{
+    int64_t records = 0;
+    int64_t bytes = 0;
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        bool is_held = e->type == EFFECT_ERASES_HELD_TOPIC;
+        records = record_loss_sum(records, is_held ? MODEL_UNKNOWN : e->records);
+        bytes =
+            record_loss_sum(bytes, is_held ? count_held_bytes(r->model, &e->topic_id) : e->bytes);
+    }
+    char *line = consequences_add_line(r->plan, "erases");
+    if (model_known(records)) {
+        text_add(line, "the last copy of up to %s records", format_amount(records, TEXT_BUFFER));
+    } else {
+        text_add(line, "%s on the brokers", bytes < 0 ? "an unknown size" : TEXT_SIZE(bytes));
+    }
+    consequences_add_figure(r->plan, "records", records);
+    consequences_add_figure(r->plan, "local_bytes", bytes);
+}
+
+/* Where an offset is deleted, auto.offset.reset moves the group to either end of the log. */
+static void describe_offsets(const struct review *r)
+{
+    int64_t skipped = 0;
+    int64_t repeated = 0;
+    bool deletes = false;
+    bool is_partial = false;
+    bool is_counted = false;
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        const struct model_partition *p =
+            e->type == EFFECT_MOVES_OFFSET ? model_find_partition(r->model, e->topic, e->partition)
+                                           : NULL;
+        if (p == NULL || e->from < 0 ||
+            (e->to < 0 && (p->log_start_offset < 0 || p->high_watermark < 0))) {
+            is_partial = true;
+            continue;
+        }
+        int64_t from = MAX(e->from, p->log_start_offset);
+        int64_t to = MAX(e->to, p->log_start_offset);
+        skipped = model_sum(skipped, MAX((e->to < 0 ? p->high_watermark : to) - from, 0));
+        repeated = model_sum(repeated, MAX(from - to, 0));
+        deletes |= e->to < 0;
+        is_counted = true;
+    }
+    consequences_add_figure(r->plan, "skipped_records", is_partial ? MODEL_UNKNOWN : skipped);
+    consequences_add_figure(r->plan, "repeated_records", is_partial ? MODEL_UNKNOWN : repeated);
+    if (is_counted) {
+        text_add(consequences_add_line(r->plan, "records"),
+                 deletes ? "%s skipped or %s read again, as auto.offset.reset decides%s"
+                         : "%s skipped, %s read again%s",
+                 TEXT_COUNT(skipped), TEXT_COUNT(repeated),
+                 is_partial ? ", not counting partitions without an offset" : "");
+    }
+}
+
+static bool affects_topic(const struct review *r, const char *name)
+{
+    const struct model_topic *t = model_find_topic(r->model, name);
+    return t != NULL && r->loss.topics[t - r->model->topics].is_affected;
+}
+
+static void add_client(struct name_list *list, const struct model_client *c)
+{
+    add_name(list, TEXT_FORMAT("%s at %s", client_label(c->client_id, TEXT_BUFFER), c->host));
+}
+
+static void describe_users(const struct review *r)
+{
+    const struct model *m = r->model;
+    struct name_list producers = {0};
+    struct name_list groups = {0};
+    struct name_list connectors = {0};
+    FOR_EACH(c, clients_of(m)->items, clients_of(m)->count) {
+        if (c->kind == CLIENT_APPLICATION && c->connections > 0 &&
+            ARRAY_ANY(p, c->partitions, c->partition_count,
+                      p->has_written && affects_topic(r, p->topic))) {
+            add_client(&producers, c);
+        }
+    }
+    FOR_EACH(g, m->groups, m->group_count) {
+        if (record_loss_count_unread(&r->loss, m, g) != MODEL_NONE) {
+            add_name(&groups, g->group);
+        }
+    }
+    FOR_EACH_CONNECTOR(c, m) {
+        if (ARRAY_ANY(t, c->topics, c->topic_count, affects_topic(r, t->name))) {
+            add_name(&connectors, c->id);
+        }
+    }
+    char *line = consequences_add_line(r->plan, "used by");
+    show_names(r->plan, line, "producers", &producers, knows_all_clients(m));
+    show_names(r->plan, line, "groups", &groups, knows_all_groups(m));
+    if (connect_of(m)->cluster_count > 0) {
+        show_names(r->plan, line, "connectors", &connectors, m->parts[MODEL_CONNECT].error == NULL);
+    }
+}
+
+static bool affects_user(const struct review *r, const char *user)
+{
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        if (e->type == EFFECT_USES_PRINCIPAL &&
+            (str_equal(e->name, "User:*") || str_equal(security_user_name(e->name), user))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void describe_connections(const struct review *r)
+{
+    struct name_list clients = {0};
+    FOR_EACH(c, clients_of(r->model)->items, clients_of(r->model)->count) {
+        if (c->connections > 0 && affects_user(r, c->user)) {
+            add_client(&clients, c);
+        }
+    }
+    show_names(r->plan, consequences_add_line(r->plan, "connected"), "clients", &clients,
+               knows_all_clients(r->model));
+}
+
+static void describe_connector(const struct review *r, const char *id)
+{
+    const struct model_connector *c = connector_find(r->model, id);
+    struct name_list topics = {0};
+    for (int i = 0; c != NULL && i < c->topic_count; i++) {
+        add_name(&topics, c->topics[i].name);
+    }
+    char *line = consequences_add_line(r->plan, "uses");
+    show_names(r->plan, line, "topics", &topics, c != NULL && c->has_topics);
+    const struct model_group *g =
+        c == NULL || c->group == NULL ? NULL : model_find_group(r->model, c->group);
+    if (g != NULL && model_known(model_group_lag(g))) {
+        text_add(line, "; it has not read %s records", TEXT_COUNT(model_group_lag(g)));
+        consequences_add_figure(r->plan, "unread_records", model_group_lag(g));
+    }
+}
+
+static void request_survey(const struct review *r, struct survey_needs *needs)
+{
+    struct arena *arena = &r->plan->arena;
+    const struct model *m = r->model;
+    needs->topics = arena_array(arena, (size_t)m->topic_count + 1, sizeof *needs->topics);
+    for (int i = 0; i < m->topic_count; i++) {
+        const struct topic_loss *t = &r->loss.topics[i];
+        if (t->is_affected) {
+            needs->topics[needs->topic_count++] = (struct surveyed_topic){
+                arena_strdup(arena, m->topics[i].name), t->cutoff_ms, t->lacks_settings};
+            /* Remote sizes come only with the statistics of all partitions. */
+            needs->parts |= m->topics[i].is_tiered ? 1u << MODEL_OFFSETS : 0;
+        }
+    }
+    r->plan->survey = arena_dup(arena, needs, sizeof *needs);
+}
+
+/* Returns the categories of data that the lines depend on, with one bit per enum model_part_id. */
+static unsigned describe_effects(const struct review *r, const struct action_spec *spec)
+{
+    const unsigned users = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+    unsigned parts = 0;
+    bool deletes = has_effect(r, EFFECT_REMOVES_TOPIC) || has_effect(r, EFFECT_REMOVES_RECORDS) ||
+                   (r->stricter & ((1u << RETENTION_HOLD_MS) - 1)) != 0;
+    bool loses_records = deletes || has_effect(r, EFFECT_HIDES_RECORDS);
+    if (loses_records) {
+        describe_records(r);
+    }
+    if (deletes || r->stricter >> RETENTION_LOCAL_MS != 0) {
+        describe_bytes(r);
+        parts |= 1u << MODEL_LOG_DIRS;
+    }
+    describe_recovery(r);
+    if (has_effect(r, EFFECT_ERASES_COPY) || has_effect(r, EFFECT_ERASES_HELD_TOPIC)) {
+        describe_erasure(r);
+        parts |= has_effect(r, EFFECT_ERASES_HELD_TOPIC) ? 1u << MODEL_SET_ASIDE : 0;
+    }
+    if (has_effect(r, EFFECT_MOVES_OFFSET)) {
+        describe_offsets(r);
+    }
+    if (loses_records || has_effect(r, EFFECT_USES_TOPIC)) {
+        describe_users(r);
+        parts |= users | 1u << MODEL_CONNECT;
+    }
+    if (has_effect(r, EFFECT_USES_PRINCIPAL)) {
+        describe_connections(r);
+        parts |= 1u << MODEL_MEMBERS; /* The clients are reported with the members. */
+    }
+    if (r->plan->effects->type == EFFECT_USES_CONNECTOR) {
+        describe_connector(r, r->plan->effects->name);
+        parts |= users | 1u << MODEL_CONNECT;
+    }
+    bool shortens_retention = (r->stricter & ((1u << RETENTION_LOCAL_MS) - 1)) != 0;
+    if (loses_records || shortens_retention) {
+        consequences_require_confirmation(r->plan, spec);
+    }
+    if (shortens_retention && r->plan->undo_limit == NULL) {
+        r->plan->undo_limit = "for the setting, but deleted data does not return";
+    }
+    return parts;
+}
+
+static void review_effects(struct action_plan *plan, const struct action *a, const struct model *m)
+{
+    LOCAL_ARENA(scratch);
+    struct review r = {plan, m,
+                       .loss = record_loss_compute(plan->effects, m, a->opened_ms, &scratch)};
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        r.types |= 1u << e->type;
+        if (e->type == EFFECT_CHANGES_SETTING) {
+            r.stricter |= 1u << record_loss_classify(e->key, e->old_value, e->new_value);
+        }
+    }
+    r.stricter &= ~(1u << RETENTION_SETTINGS);
+    struct survey_needs needs = {.parts = describe_effects(&r, &a->spec)};
+    if (needs.parts != 0 && m->survey_id != a->survey_id) {
+        request_survey(&r, &needs);
+    }
+}
+
+static void describe_undo(struct action_plan *plan, const struct action_ops *ops)
+{
+    const char *reason = text_or(plan->irreversible, ops->undo == NULL ? ops->irreversible : NULL);
+    char *line = consequences_add_line(plan, "undo");
+    if (reason != NULL || ops->undo == NULL) {
+        text_add(line, "cannot be undone: %s", text_or(reason, "no earlier state is kept"));
+    } else {
+        text_add(line, "possible%s%s", plan->undo_limit != NULL ? " " : "",
+                 text_or(plan->undo_limit, ""));
+    }
+}
+
+void consequences_review(struct action_plan *plan, const struct action *a, const struct model *m)
 {
     ASSERT(plan->possible);
+    if (plan->effects != NULL) {
+        review_effects(plan, a, m);
+    }
     describe_undo(plan, a->spec.ops);
+}
+
+void consequences_poll_scope(const struct action *a, struct poll_scope *scope)
+{
+    const struct survey_needs *needs = a->plan.survey;
+    if (needs == NULL || a->state >= ACTION_CHECKING) {
+        return;
+    }
+    scope->survey_id = a->survey_id;
+    scope->parts |= needs->parts;
+    scope->everything |= (needs->parts >> MODEL_GROUPS & 1) != 0;
+    if ((needs->parts >> MODEL_CONNECT & 1) != 0 && scope->connect_detail == CONNECT_NO_DETAIL) {
+        scope->connect_detail = CONNECT_TOPICS;
+    }
+    FOR_EACH(t, needs->topics, needs->topic_count) {
+        poll_scope_add_partition(scope, t->name, POLL_ALL_PARTITIONS);
+        if (t->cutoff_ms != 0) {
+            poll_scope_add_lookup(scope, t->name, t->cutoff_ms);
+        }
+        if (t->lacks_settings && scope->setting_count < POLL_MAX_TOPIC_SETTINGS) {
+            scope->parts |= 1u << MODEL_SETTINGS;
+            poll_scope_add_settings(scope, t->name, MODEL_NO_BROKER);
+        }
+    }
+}
+
+void consequences_update(struct action_plan *shown, const struct action_plan *now)
+{
+    shown->survey = NULL;
+    memcpy(shown->consequences, now->consequences, sizeof now->consequences);
+    shown->consequence_count = now->consequence_count;
+    memcpy(shown->figures, now->figures, sizeof now->figures);
+    shown->figure_count = now->figure_count;
 }

@@ -3,7 +3,11 @@
  *
  * A kind only declares effects. The step derives the records and bytes that go, the groups that
  * have not read them, the current users of the objects, and whether the change can be undone. It
- * asks for a typed confirmation if unread records go, or if it cannot tell.
+ * asks for a typed confirmation if records may go. That does not depend on the counts, which may be
+ * unknown, and which producers change at any time.
+ *
+ * The counts come from a survey: one poll that also reads every group, the clients, the connectors
+ * and the affected partitions. A shell command waits for it, and a dialog updates its lines.
  *
  * Its lines and figures change with the traffic, so they are not compared when the plan is checked
  * again. The need for a confirmation is. */
@@ -17,8 +21,16 @@ enum effect_type {
     /* key, old_value, new_value; and topic, or else broker, which is MODEL_NO_BROKER for the
      * cluster's default. The values are those in force, even if inherited; NULL means unknown. */
     EFFECT_CHANGES_SETTING,
-    EFFECT_USES_TOPIC,    /* topic */
-    EFFECT_USES_PRINCIPAL /* name, as in "User:alice" */
+    /* As EFFECT_REMOVES_RECORDS, but the bytes stay. `to` may be MODEL_NONE, the log's end. */
+    EFFECT_HIDES_RECORDS,
+    /* topic, partition, and a group's offset before (from) and after (to), or MODEL_NONE */
+    EFFECT_MOVES_OFFSET,
+    /* Data outside the live logs: records and bytes, each MODEL_NONE if it is not measured */
+    EFFECT_ERASES_COPY,
+    EFFECT_ERASES_HELD_TOPIC, /* topic_id */
+    EFFECT_USES_TOPIC,        /* topic */
+    EFFECT_USES_CONNECTOR,    /* name: the connector's id */
+    EFFECT_USES_PRINCIPAL     /* name, as in "User:alice" */
 };
 
 /* Each type uses the members that its comment names. */
@@ -29,6 +41,9 @@ struct effect {
     int32_t broker;
     int64_t from;
     int64_t to;
+    int64_t records;
+    int64_t bytes;
+    struct uuid topic_id;
     const char *name;
     const char *key;
     const char *old_value;
@@ -50,3 +65,7 @@ void consequences_require_confirmation(struct action_plan *plan, const struct ac
 
 /* Runs the step on a plan that is possible. */
 void consequences_review(struct action_plan *plan, const struct action *a, const struct model *m);
+/* Adds the survey to `scope` while the plan awaits one. */
+void consequences_poll_scope(const struct action *a, struct poll_scope *scope);
+/* Ends the wait of the plan on screen, and gives it the lines and figures of a later one. */
+void consequences_update(struct action_plan *shown, const struct action_plan *now);

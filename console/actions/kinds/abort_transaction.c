@@ -9,6 +9,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/write_txn_markers.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/admin_client.h"
@@ -134,6 +135,12 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
             t->status == TRANSACTION_IDLE ? "no transaction is open"
                                           : "the outcome is already decided. The coordinator "
                                             "finishes it once all its partitions are writable");
+    }
+    FOR_EACH(p, t->partitions, t->partition_count) {
+        if (t->status != TRANSACTION_HANGING || p->status == TRANSACTION_HANGING) {
+            PLAN_EFFECT(plan, EFFECT_HIDES_RECORDS, p->topic, p->partition, .from = p->first_offset,
+                        .to = MODEL_NONE);
+        }
     }
     plan->possible = plan->row_count > 0;
     if (plan->possible) {

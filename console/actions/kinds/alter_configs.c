@@ -7,8 +7,10 @@
 #include "console/actions/kinds/alter_configs.h"
 
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/record_loss.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
@@ -143,50 +145,6 @@ static const struct model_settings *find_settings(const struct action_spec *spec
     return model_find_settings_of(m, &key);
 }
 
-/* Parses a retention limit. A negative value means unlimited. */
-static int64_t retention_limit(const char *value)
-{
-    int64_t n = strtoll(value, NULL, 10);
-    return n < 0 ? INT64_MAX : n;
-}
-
-static bool adds_policy(const char *from, const char *to, const char *policy)
-{
-    return strstr(from, policy) == NULL && strstr(to, policy) != NULL;
-}
-
-/* Returns true if the change may delete records that are retained now. An unknown (NULL) value is
- * treated as the worst case. */
-static bool may_delete_records(const char *key, const char *from, const char *to)
-{
-    static const char *const bounds[] = {"retention.ms",
-                                         "retention.bytes",
-                                         "retention.minutes",
-                                         "retention.hours",
-                                         "deleted.topic.retention.ms",
-                                         "remote.backup.history.ms"};
-    /* Strip the "log." prefix, so that broker configs match their topic-level names. */
-    key += strncmp(key, "log.", 4) == 0 ? 4 : 0;
-    if (strcmp(key, "cleanup.policy") == 0) {
-        from = text_or(from, "");
-        to = text_or(to, "compact,delete");
-        return adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
-    }
-    if (strcmp(key, "remote.storage.enable") == 0) {
-        return !str_equal(from, "false") && (to == NULL || strcasecmp(to, "true") != 0);
-    }
-    if (ARRAY_ANY(item, bounds, ARRAY_LENGTH(bounds), strcmp(key, *item) == 0)) {
-        return retention_limit(text_or(to, "0")) < retention_limit(text_or(from, "-1"));
-    }
-    return false;
-}
-
-/* Without the default target, topics with remote.log.delete.on.disable=true lose their backups. */
-static bool ends_backups(const struct model_topic *t, const char *key, const char *to)
-{
-    return t == NULL && strcmp(key, "remote.backup.target.ms") == 0 && (to == NULL || to[0] == '-');
-}
-
 bool alter_configs_changes_retention(const struct model_setting *now, const char *value)
 {
     const char *key = now->name;
@@ -194,11 +152,8 @@ bool alter_configs_changes_retention(const struct model_setting *now, const char
     if (strcmp(key, "cleanup.policy") == 0) {
         return !config_value_is_equivalent(now->value, value);
     }
-    if (command_list_contains("local.retention.ms local.retention.bytes delete.retention.ms",
-                              key)) {
-        key = strchr(key, '.') + 1;
-    }
-    return may_delete_records(key, now->value, value);
+    key = str_equal(key, "delete.retention.ms") ? "retention.ms" : key;
+    return record_loss_classify(key, now->value, value) != RETENTION_SETTINGS;
 }
 
 /* Formats an inherited value with its source, as in "604800000 (default)". */
@@ -300,7 +255,6 @@ struct planner {
     const struct model *model;
     const struct config_list *changes;
     const char *blocker; /* Why one of the configs cannot be altered, or NULL. */
-    bool loses_data;
     bool removes_unlisted;
     const char *barnabasd_config; /* One that is being set and that Apache Kafka lacks, or NULL. */
 };
@@ -313,6 +267,20 @@ static const char *effective_value(const struct model_settings *s, const char *v
     return is_barnabasd && str_equal(value, "TRACE")   ? "DEBUG"
            : is_barnabasd && str_equal(value, "FATAL") ? "ERROR"
                                                        : value;
+}
+
+/* Without log.retention.ms, a broker uses log.retention.minutes, and then log.retention.hours. */
+static const char *value_in_force(const struct model_settings *s, const char *key,
+                                  const char *value, char out[TEXT_MAX])
+{
+    const struct model_setting *next = model_find_setting(s, "log.retention.minutes");
+    next =
+        next != NULL && next->value != NULL ? next : model_find_setting(s, "log.retention.hours");
+    if (value != NULL || !str_equal(key, "log.retention.ms") || next == NULL ||
+        next->value == NULL) {
+        return value;
+    }
+    return text_number(config_value_scale(next->name, config_value_number(next->value)), out);
 }
 
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
@@ -365,10 +333,11 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     } else if (data->is_sensitive) {
         plan->irreversible =
             "brokers do not reveal sensitive values, and the journal does not keep them";
-    } else {
-        pl->loses_data |=
-            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to);
-        pl->loses_data |= ends_backups(t, change.key, to);
+    } else if (pl->spec->group[0] == '\0' && !s->loggers) {
+        PLAN_EFFECT(
+            plan, EFFECT_CHANGES_SETTING, .topic = data->topic, .broker = pl->spec->broker,
+            .key = change.key, .old_value = value_in_force(s, change.key, now->value, TEXT_BUFFER),
+            .new_value = value_in_force(s, change.key, text_or(to, now->fallback), TEXT_BUFFER));
     }
 }
 
@@ -510,9 +479,6 @@ static void add_warnings(const struct planner *pl, const char *name)
 {
     struct action_plan *plan = pl->plan;
     int fewest_replicas = 0;
-    if (pl->loses_data) {
-        text_add(plan->notice, "This change may permanently delete existing records.");
-    }
     if (pl->removes_unlisted) {
         PLAN_NOTE(plan, "The broker does not list one of these configs; check its spelling.");
         plan->irreversible = "the broker did not report the old value";
@@ -521,7 +487,7 @@ static void add_warnings(const struct planner *pl, const char *name)
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
     }
-    if (pl->loses_data || pl->removes_unlisted) {
+    if (pl->removes_unlisted) {
         text_format(plan->confirm_name, "%s", name);
     }
     if (resource_of(pl->spec) == CONFIG_RESOURCE_LOGGERS) {
@@ -604,7 +570,11 @@ static void add_readable_value(char out[TEXT_MAX], const char *key, const char *
     char readable[TEXT_MAX];
     char *rest = NULL;
     int64_t n = strtoll(value, &rest, 10);
-    if (n >= 1000 && (*rest == '\0' || *rest == ' ') && config_value_format(key, n, readable)) {
+    if (config_value_scale(key, n) < 1000 || (*rest != '\0' && *rest != ' ')) {
+        return;
+    }
+    if (config_value_format(key, n, readable) ||
+        !str_equal(config_value_describe(key, TEXT_NUMBER(n), readable), TEXT_NUMBER(n))) {
         text_add(out, " = %s", readable);
     }
 }

@@ -14,6 +14,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/delete_acls.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
@@ -178,6 +179,7 @@ static void review_users(struct action_plan *plan, const struct model *m)
     if (str_equal(principal, m->security.principal)) {
         warn(plan, "This console logs in as this user, and may be unable to reconnect.");
     }
+    PLAN_EFFECT(plan, EFFECT_USES_PRINCIPAL, .name = principal);
     warn(plan, "Open connections stay authenticated. `user block` closes them.");
     if (row->to_text == NULL) {
         warn(plan, "The user's ACLs and quotas are kept.");
@@ -212,6 +214,9 @@ static void review_acl(struct action_plan *plan, const struct action_row *row,
     const struct acl *acl = &entry_of(row)->acl;
     enum acl_outcome next = acl_decide(after, acl).outcome;
     bool allows = acl->permission_type == ACL_ALLOW;
+    if (allows == (row->to_text == NULL)) {
+        PLAN_EFFECT(plan, EFFECT_USES_PRINCIPAL, .name = acl->principal);
+    }
     if (row->to_text != NULL && allows && next == ACL_DENIED) {
         warn(plan, "A deny rule takes precedence over some of this access; see `acl explain`.");
     } else if (row->to_text == NULL &&

@@ -7,6 +7,8 @@
  * action then fails, and names it. */
 #include "common/wire/messages/purge_backup.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
+#include "console/actions/engine/record_loss.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/time_format.h"
 
@@ -98,6 +100,22 @@ static bool describe_purged_points(const struct describe_backup_response_partiti
     return lost != NULL;
 }
 
+/* Counts the offsets that only purged points have. A loss begins a new history of the offsets. */
+static int64_t count_purged_records(const struct describe_backup_response_partition *p,
+                                    int64_t before_ms)
+{
+    int64_t count = p->points.count < p->point_count ? MODEL_UNKNOWN : 0;
+    FOR_EACH(point, p->points.items, p->points.count - 1) {
+        int64_t end = point->precedes_loss ? point->end_offset
+                                           : MIN(point->end_offset, point[1].log_start_offset);
+        if (point->purged_after_ms < before_ms && point->log_start_offset >= 0 &&
+            end > point->log_start_offset) {
+            count = record_loss_sum(count, end - point->log_start_offset);
+        }
+    }
+    return count;
+}
+
 static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
                        UNUSED const struct model *m, struct err_text *text)
 {
@@ -112,6 +130,9 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     FOR_EACH_ITEM(partition, t->partitions) {
         char *points = TEXT_BUFFER;
         has_loss |= describe_purged_points(&partition->is, purge_before_ms(spec), points);
+        PLAN_EFFECT(plan, EFFECT_ERASES_COPY,
+                    .records = count_purged_records(&partition->is, purge_before_ms(spec)),
+                    .bytes = MODEL_NONE);
         /* The points change with every upload, so the rows compare only the partitions. */
         struct action_row *row = action_resource_row(
             plan, TEXT_FORMAT("%s-%d", spec->topic, (int)partition->is.partition),

@@ -2,6 +2,7 @@
  * delete a connector begin with a row for its state, and undo each other. */
 #include "common/regex/java_regex.h"
 #include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
@@ -399,6 +400,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
         text_format(plan->confirm_name, "%s", c->name);
         text_add(plan->notice, "%s", spec->undo ? " The secrets may have changed since." : "");
     }
+    PLAN_EFFECT(plan, EFFECT_USES_CONNECTOR, .name = c->id);
     connector_plan_request(plan, c, "DELETE", "", NULL);
     return true;
 }

@@ -1,6 +1,7 @@
 /* Deletes a group that has no members, with its offsets (KIP-229). The plan's data is its type. */
 #include "common/wire/messages/delete_groups.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/advice.h"
@@ -40,6 +41,10 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                  "Cannot delete the group: it has active members. Stop its consumers first.");
     } else {
         PLAN_ALLOW(plan, "The group's %ss will be deleted permanently.", type->offset_name);
+        FOR_EACH(o, g->offsets, g->offset_count) {
+            PLAN_EFFECT(plan, EFFECT_MOVES_OFFSET, o->topic, o->partition, .from = o->committed,
+                        .to = MODEL_NONE);
+        }
         if (has_internal_topics(topology_of(g))) {
             PLAN_NOTE(plan, "Its internal topics stay.");
             advice_add(plan->notice, " List them first with `barnabas group describe-topology %s`.",
@@ -85,7 +90,7 @@ ACTION_KIND(action_group_delete) = {
     .name = "group-delete",
     .arguments = {action_spec_set_group},
     .poll_scope = action_poll_group,
-    .is_fresh = action_group_fresh,
+    ACTION_READS_GROUP,
     .plan = plan_deletion,
     .kafka_command = kafka_command,
     .confirm_hint = "y: delete",

@@ -136,7 +136,7 @@ ACTION_KIND(action_group_remove_member) = {
     .name = "group-remove-member",
     .parse = parse,
     .poll_scope = action_poll_group,
-    .is_fresh = action_group_fresh,
+    ACTION_READS_GROUP,
     .plan = plan_removal,
     .row = format_row,
     .confirm_hint = "y: remove",

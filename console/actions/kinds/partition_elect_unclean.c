@@ -13,6 +13,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"
 #include "console/cluster/stored_copies.h"
@@ -342,6 +343,19 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
     }
 }
 
+/* The records that only an unavailable broker has cannot be counted. */
+static void declare_effects(struct action_plan *plan)
+{
+    int64_t discarded = 0;
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->skip_reason == NULL) {
+            discarded = model_sum(discarded, count_discarded(row));
+            PLAN_EFFECT(plan, EFFECT_USES_TOPIC, .topic = row->topic);
+        }
+    }
+    consequences_add_figure(plan, "discarded_records", discarded);
+}
+
 static void add_rows(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m)
 {
@@ -403,6 +417,7 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     } else {
         PLAN_DETAIL(plan, "partitions", "%s offline, %s to elect", TEXT_COUNT(plan->row_count),
                     TEXT_COUNT(plan->change_count));
+        declare_effects(plan);
         describe_store(plan, spec);
         describe_loss(plan, action_add_detail(plan, "at risk"));
         text_add(plan->notice, "If possible, start the last in-sync replica instead. %s",
@@ -505,7 +520,7 @@ ACTION_KIND(action_unclean) = {
     .arguments = {action_spec_set_topic_or_partition, action_spec_set_broker},
     .resolve = resolve,
     .query = query,
-    .is_fresh = action_reassignments_fresh,
+    ACTION_READS_REASSIGNMENTS,
     .extra_timeout_ms = OPENING_WAIT_MS + STORE_READ_MS + ADMIN_CLIENT_TIMEOUT_MS,
     .plan = plan_unclean,
     .row = format_row,

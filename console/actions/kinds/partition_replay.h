@@ -8,8 +8,7 @@ enum err partition_replay_begin(struct action_spec *spec, struct err_text *text)
 
 /* The operations of every kind that sends AlterPartitionReassignments. */
 #define PARTITION_REPLAY_OPS                                                                       \
-    .needs.broken_links = true, .is_fresh = action_reassignments_fresh,                            \
-    .api = "AlterPartitionReassignments",                                                          \
+    .needs.broken_links = true, ACTION_READS_REASSIGNMENTS, .api = "AlterPartitionReassignments",  \
     .unknown = "The last request may have succeeded and will not be retried. Resuming is safe: "   \
                "completed partitions are skipped.",                                                \
     .advice = action_reassign_advice, .undo = partition_replay_begin,                              \

@@ -386,7 +386,7 @@ ACTION_REGISTER(cancellation);
 static const struct action_ops verification = {
     .name = "verify-file",
     .poll_scope = poll_throttles,
-    .is_fresh = action_reassignments_fresh,
+    ACTION_READS_REASSIGNMENTS,
     .plan = plan_verification,
     .row = format_verified_row,
     .kafka_command = format_verify_command,

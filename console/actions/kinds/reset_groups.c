@@ -139,7 +139,7 @@ static void merge_rows(struct action_plan *plan, const struct group_resets *rese
     PLAN_DETAIL(plan, "groups", "%d existing, %d to create", resets->count - created, created);
     plan->possible = plan->change_count > 0;
     plan->already_applied = !plan->possible;
-    reset_offsets_add_total(plan);
+    reset_offsets_declare_effects(plan);
     text_add(plan->notice, "%s",
              !plan->possible ? "Nothing to do: all offsets are already at the target."
              : discards ? "Share groups lose their acknowledgements, and no undo restores them."

@@ -11,6 +11,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_groups.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
@@ -463,23 +464,11 @@ static void validate(const struct planner *pl)
     }
 }
 
-void reset_offsets_add_total(struct action_plan *plan)
+void reset_offsets_declare_effects(struct action_plan *plan)
 {
-    int64_t skipped = 0;
-    int64_t repeated = 0;
-    int compared = 0;
     FOR_EACH(row, plan->rows, plan->row_count) {
-        if (row->before >= 0 && row->after >= 0) {
-            skipped = model_sum(skipped, MAX(row->after - row->before, 0));
-            repeated = model_sum(repeated, MAX(row->before - row->after, 0));
-            compared++;
-        }
-    }
-    if (plan->possible && compared > 0) {
-        PLAN_DETAIL(plan, "records", "%s skipped, %s read again%s", TEXT_COUNT(skipped),
-                    TEXT_COUNT(repeated),
-                    compared < plan->row_count ? ", not counting partitions without an offset"
-                                               : "");
+        PLAN_EFFECT(plan, EFFECT_MOVES_OFFSET, row->topic, row->partition, .from = row->before,
+                    .to = row->after);
     }
 }
 
@@ -574,7 +563,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     plan->data = arena_dup(&plan->arena, &data, sizeof data);
     (spec->undo ? add_undo_rows : add_rows)(&pl);
     validate(&pl);
-    reset_offsets_add_total(plan);
+    reset_offsets_declare_effects(plan);
     if (g == NULL && plan->possible && !spec->undo) {
         text_add(plan->notice, "The reset creates the group; check the spelling of its id.%s",
                  reset->is_share ? "" : " For a share group, use `group create-share`.");
@@ -789,7 +778,7 @@ ACTION_KIND(action_reset) = {
     .resolve = resolve,
     .poll_scope = poll_scope,
     .plan = plan_reset,
-    .is_fresh = action_group_fresh,
+    ACTION_READS_GROUP,
     .kafka_command = kafka_command,
     .send = send_request,
     .done = format_success,

@@ -27,8 +27,8 @@ struct reset {
 /* Checks the partitions that a spec of either kind names. Returns ERR_NOT_FOUND with `text` set. */
 enum err reset_offsets_check_scope(struct action_spec *spec, const struct model *m,
                                    struct err_text *text);
-/* Adds the number of skipped and repeated records to the preview of a possible plan. */
-void reset_offsets_add_total(struct action_plan *plan);
+/* Declares the plan's rows as effects; see consequences.h. */
+void reset_offsets_declare_effects(struct action_plan *plan);
 void reset_offsets_format_row(const struct action_row *r, char out[TEXT_MAX]);
 bool reset_offsets_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 const char *reset_offsets_advice(enum kafka_error code);

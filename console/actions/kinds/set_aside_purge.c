@@ -7,6 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/purge_set_aside.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/freshness.h"
@@ -82,7 +83,6 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m)
 {
     const struct set_aside_filter *f = spec->data;
-    int64_t bytes = 0;
     action_resource_begin(
         plan, ARRAY_SUM(int, b, m->brokers, m->broker_count, set_aside_report_of(b)->item_count));
     FOR_EACH(b, m->brokers, m->broker_count) {
@@ -96,7 +96,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
                 continue;
             }
             add_row(plan, r, item);
-            bytes = model_sum(bytes, item->size_bytes);
+            PLAN_EFFECT(plan, EFFECT_ERASES_COPY, .records = MODEL_NONE, .bytes = item->size_bytes);
             if (may_be_last_copy(item)) {
                 bool has_one_topic =
                     item->topic[0] != '\0' &&
@@ -105,8 +105,6 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
             }
         }
     }
-    PLAN_DETAIL(plan, "erases", "%s in %s item%s", TEXT_SIZE(bytes), TEXT_COUNT(plan->row_count),
-                text_plural(plan->row_count));
 }
 
 static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,

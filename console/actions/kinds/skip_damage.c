@@ -5,6 +5,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/skip_damage.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
@@ -189,7 +190,6 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
         PLAN_DETAIL(plan, "risk",
                     "If the topic is compacted, a key may return to an older or deleted value.");
     }
-    text_add(plan->notice, "Consumers will never receive these records. This cannot be undone.");
 }
 
 static void plan_range(struct action_plan *plan, const struct model *m,
@@ -215,6 +215,8 @@ static void plan_range(struct action_plan *plan, const struct model *m,
     copy->topic = arena_strdup(&plan->arena, range->topic);
     row->data = copy;
     row->topic_id = p->topic->id;
+    PLAN_EFFECT(plan, EFFECT_HIDES_RECORDS, range->topic, range->partition,
+                .from = range->first_offset, .to = range->next_offset);
     text_format(plan->confirm_name, "%s", row->topic);
     plan->possible = plan->needs_verification = true;
     plan->irreversible = "skipped records cannot be restored";

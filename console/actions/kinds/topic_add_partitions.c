@@ -1,5 +1,6 @@
 /* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
@@ -8,6 +9,18 @@ static enum err set_total(struct action_spec *spec, const char *word, struct err
 {
     return action_parse_number(word, "a partition count", 1, ACTION_MAX_PARTITIONS, spec->data,
                                text);
+}
+
+/* A key stays if its hash has the same remainder by both counts: gcd(before, after) in `after`. */
+static int percent_of_keys_moved(int before, int after)
+{
+    int divisor = after;
+    for (int rest = before; rest > 0;) {
+        int next = divisor % rest;
+        divisor = rest;
+        rest = next;
+    }
+    return 100 - 100 * divisor / after;
 }
 
 static bool plan_partitions(struct action_plan *plan, const struct action_spec *spec,
@@ -36,6 +49,12 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");
+    if (plan->possible) {
+        int percent = percent_of_keys_moved(t->partition_count, total);
+        PLAN_DETAIL(plan, "keys", "about %d%% move to another partition", percent);
+        consequences_add_figure(plan, "moved_keys_percent", percent);
+        PLAN_EFFECT(plan, EFFECT_USES_TOPIC, .topic = t->name);
+    }
     text_format(plan->confirm_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }

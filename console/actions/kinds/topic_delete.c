@@ -1,10 +1,12 @@
 /* Deletes a topic, and says whether the cluster holds its data. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
+#include "console/model/time_format.h"
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
@@ -54,8 +56,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         TEXT_FORMAT("%d partition%s", t->partition_count, text_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", TEXT_SAFE(spec->topic));
-    PLAN_DETAIL(plan, "with", "%s and all records%s", before,
-                t->is_tiered ? ", including those in remote storage" : "");
+    PLAN_DETAIL(plan, "with", "%s", before);
+    PLAN_EFFECT(plan, EFFECT_REMOVES_TOPIC, .topic = t->name);
     plan->possible = !t->internal;
     const struct list_deleted_topics_response *held = spec->queried;
     bool keeps_points = held != NULL && held->backup_history_ms > 0;
@@ -71,6 +73,9 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                  "The records are held for %s, or until their disk space is needed. `barnabas "
                  "topic purge %s` erases them sooner.",
                  TEXT_AGE(held->retention_ms), TEXT_SAFE(t->name));
+        plan->undo_limit = arena_printf(
+            &plan->arena, "until %s at the latest",
+            time_format_local(model_sum(m->taken_ms, held->retention_ms), TEXT_BUFFER));
     } else if (keeps_points) {
         text_add(plan->notice,
                  "Only the backed-up records remain. `barnabas topic purge %s` erases them.",
@@ -83,7 +88,6 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         plan->irreversible = is_known ? "deleted records cannot be restored"
                                       : "the console cannot tell whether the records are held";
     }
-    text_format(plan->confirm_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }
 

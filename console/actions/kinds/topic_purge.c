@@ -2,6 +2,7 @@
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
 
@@ -25,6 +26,7 @@ static void add_deleted(struct action_plan *plan,
     struct action_row *row =
         action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state, NULL);
     row->topic_id = t->topic_id;
+    PLAN_EFFECT(plan, EFFECT_ERASES_HELD_TOPIC, .topic_id = t->topic_id);
     row->data = t->borrows ? source : NULL;
     if (t->borrowers.size > 0) {
         PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
@@ -53,6 +55,7 @@ static bool repeat_preview(struct action_plan *plan, const struct action_spec *s
     FOR_EACH(row, shown->rows, shown->row_count) {
         struct action_row *copy = action_resource_row(plan, row->topic, row->from_text, NULL);
         copy->topic_id = row->topic_id;
+        PLAN_EFFECT(plan, EFFECT_ERASES_HELD_TOPIC, .topic_id = row->topic_id);
         copy->data = row->data != NULL ? arena_strdup(&plan->arena, row->data) : NULL;
     }
     text_add(plan->notice, "%s", shown->notice);

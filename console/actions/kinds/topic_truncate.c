@@ -4,6 +4,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/delete_records.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/json_file.h"
@@ -143,13 +144,11 @@ static void conclude(struct action_plan *plan, const char *confirm_name)
     } else if (plan->change_count == 0) {
         PLAN_NOTHING_TO_DO(plan, "no record precedes this position.");
     } else {
-        int64_t total = 0;
         FOR_EACH(row, plan->rows, plan->row_count) {
-            total = model_sum(total, row->after - row->before);
+            PLAN_EFFECT(plan, EFFECT_REMOVES_RECORDS, row->topic, row->partition,
+                        .from = row->before, .to = row->after);
         }
-        PLAN_DETAIL(plan, "records", "up to %s deleted", TEXT_COUNT(total));
-        PLAN_ALLOW(plan, "The records will be deleted permanently, even if a consumer has "
-                         "not read them.");
+        plan->possible = true;
         text_format(plan->confirm_name, "%s", confirm_name);
     }
 }

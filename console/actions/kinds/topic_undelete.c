@@ -5,6 +5,7 @@
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/held_topics.h"
@@ -28,65 +29,6 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     }
     bool is_one_topic = words->count == 1 && strpbrk(words->items[0], "*?[") == NULL;
     return is_one_topic ? action_spec_set_topic(spec, words->items[0], text) : ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    if (spec->recovery.replaces) {
-        scope->parts |= 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
-        scope->everything = true;
-    }
-}
-
-/* Returns the position of the slowest group that has offsets in the topic, or 0 without one. */
-static int64_t find_slowest_position(const struct model *m, const struct model_partition *p)
-{
-    const char *name = p->topic->name;
-    int64_t slowest = INT64_MAX;
-    FOR_EACH(g, m->groups, m->group_count) {
-        int first = BISECT(i, g->offset_count, strcmp(g->offsets[i].topic, name) < 0);
-        if (first < g->offset_count && strcmp(g->offsets[first].topic, name) == 0) {
-            const struct model_offset *o =
-                model_find_offset(g, g->offset_count, name, p->partition);
-            slowest = MIN(slowest, o != NULL ? o->committed : 0);
-        }
-    }
-    return slowest != INT64_MAX ? slowest : 0;
-}
-
-/* Counts the records of the topics that --replace deletes. Offsets give only an upper bound. */
-static void describe_replaced(struct action_plan *plan, const struct model *m)
-{
-    int64_t records = 0;
-    int64_t unread = 0;
-    int unknown = 0;
-    /* A running producer must not invalidate the operator's confirmation. */
-    if (plan->previewed != NULL && plan->previewed->detail_count > plan->detail_count) {
-        const char *previewed = plan->previewed->details[plan->detail_count].text;
-        PLAN_DETAIL(plan, "hides", "%s", previewed);
-        return;
-    }
-    FOR_EACH(row, plan->rows, plan->row_count) {
-        const struct model_topic *t = model_find_topic(m, row->topic);
-        for (int i = 0; t != NULL && i < t->partition_count; i++) {
-            const struct model_partition *p = &t->partitions[i];
-            if (model_known(p->high_watermark) && model_known(p->log_start_offset)) {
-                int64_t position = find_slowest_position(m, p);
-                position = MAX(position, p->log_start_offset);
-                records += p->high_watermark - p->log_start_offset;
-                unread += MAX(p->high_watermark - position, 0);
-            } else {
-                unknown++;
-            }
-        }
-    }
-    PLAN_DETAIL(plan, "hides", "up to %s records so far, %s of them unread%s", TEXT_COUNT(records),
-                m->parts[MODEL_MEMBERS].error == NULL && m->parts[MODEL_GROUPS].error == NULL
-                    ? TEXT_COUNT(unread)
-                    : "perhaps all",
-                unknown > 0 ? TEXT_FORMAT(", and those of %d unreadable partition%s", unknown,
-                                          text_plural(unknown))
-                            : "");
 }
 
 static void describe_new_readers(struct action_plan *plan, const struct model *m,
@@ -143,6 +85,7 @@ static void add_topic(struct action_plan *plan, const struct action_spec *spec,
         const char *word = plan->confirm_name[0] == '\0' ? name : "cluster";
         text_format(plan->confirm_name, "%s", word);
         text_add(line, "; replaces a newer topic");
+        PLAN_EFFECT(plan, EFFECT_REMOVES_TOPIC, .topic = name);
     }
     /* Nothing records the ACLs at the deletion, so the preview names all current readers. */
     struct topic_access now = {name, .acls = {m->security.entries[SECURITY_ACL]}};
@@ -195,13 +138,12 @@ static bool choose_topics(struct chosen_topics *chosen,
 }
 
 static void conclude(struct action_plan *plan, const struct action_spec *spec,
-                     const struct model *m, const struct chosen_topics *chosen)
+                     const struct chosen_topics *chosen)
 {
     if (plan->row_count == 0) {
         PLAN_NOTE(plan, "Cannot undelete any of these topics without --replace or --allow-loss.");
     }
     if (plan->confirm_name[0] != '\0') {
-        describe_replaced(plan, m);
         PLAN_NOTE(plan, "A topic that has taken the name will be deleted and held. To keep both, "
                         "use --as NAME instead.");
     }
@@ -241,7 +183,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
     FOR_EACH_ITEM(t, chosen) {
         add_topic(plan, spec, m, t, chosen.count == 1);
     }
-    conclude(plan, spec, m, &chosen);
+    conclude(plan, spec, &chosen);
     return true;
 }
 
@@ -279,7 +221,6 @@ ACTION_KIND(action_topic_undelete) = {
     .data_size = sizeof(struct selection),
     .parse = parse,
     .needs.parts = 1u << MODEL_ACLS,
-    .poll_scope = poll_scope,
     .query = held_topics_query,
     .plan = plan_undelete,
     .row = held_topics_format_row,

@@ -3,6 +3,7 @@
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/security_syntax.h"
@@ -79,6 +80,7 @@ static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
                         : "Every node will again accept the user's");
     }
     if (blocks) {
+        PLAN_EFFECT(plan, EFFECT_USES_PRINCIPAL, .name = principal);
         warn_if_user_unknown(plan, m, principal);
     }
     return true;
@@ -130,5 +132,5 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .advice = action_common_advice, .undo = replan_block, .resume = replan_block
 
 ACTION_KIND(action_user_block) = {BLOCKING, .name = "user-block",
-                                             .needs.parts = SECURITY_ENTRY_PARTS};
+                                  .needs.parts = SECURITY_ENTRY_PARTS};
 ACTION_KIND(action_user_unblock) = {BLOCKING, .name = "user-unblock"};

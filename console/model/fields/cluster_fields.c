@@ -353,6 +353,7 @@ struct field_table model_fields = TABLE(
     {20, AT(connect), FIELD_OPTIONAL, .of = &connect_fields},
     {26, LIST(link_reports, link_report_count), .of = &link_report_fields},
     {0, AT(awaits_links), FIELD_FLAG},
+    {0, AT(survey_id), FIELD_NUMBER},
     {0, AT(broken_links_digest), FIELD_NUMBER},
     {24, LIST(reports, report_count), .of = &report_fields, .max = HEALTH_MAX_REPORTS},
     {0, AT(awaits_healing), FIELD_FLAG},
