@@ -166,6 +166,7 @@ class OneReplica(DamageTest):
         self.assertIn('Add an offset', self.skip('--confirm', PARTITION, status=1))
         self.assertIn('no running replica reports damage at this offset', self.skip('110', '--confirm', PARTITION, status=1))
         self.assertIn('offsets 100-109: at most 10 records', self.skip('105', '--dry-run'))
+        self.assertEqual(json.loads(self.skip('105', '--dry-run', '--format', 'json'))['consequences']['records'], 10)
         self.assertIn('requires --confirm', self.skip('105', status=1))
         self.assertEqual(self.fetch_error(100), CORRUPT_MESSAGE)
         self.assertIn('Skipped offsets 100-109', self.skip('105', '--confirm', PARTITION))

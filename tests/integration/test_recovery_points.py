@@ -1,4 +1,5 @@
 """Recovery points undo the accidents that erased the backups of release 0.10.0, and a purge erases them."""
+import json
 import tempfile
 import time
 import unittest
@@ -104,9 +105,10 @@ class RecoveryPoints(unittest.TestCase):
         self.assertIn('backup purge', self.command('topic truncate orders 10 --confirm orders'))
         self.wait_for_point('orders', 'log_start_offset', 10)
         self.command('backup purge orders', 1)
-        self.command('backup purge orders --before 1h --confirm orders')
+        self.assertIn('up to 0 records', self.command('backup purge orders --before 1h --confirm orders'))
         self.assertEqual(self.cluster.rows('backup list orders --points')[0]['log_start_offset'], 0)
         self.assertTrue(self.stores('secret'))
+        self.assertEqual(json.loads(self.command('backup purge orders --dry-run --format json'))['consequences']['records'], 10)
         self.command('backup purge orders --confirm orders')
         self.assertIn('cannot be undone', self.command('change undo last', 1))
         self.cluster.until('the erasure', lambda: not self.stores('secret'))
