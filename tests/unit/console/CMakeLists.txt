@@ -34,6 +34,8 @@ unit_test(test_console_kafka_files
 unit_test(test_console_options
   SOURCES test_console_options.c
   USES console_app base)
+set_source_files_properties(test_console_options.c PROPERTIES
+  COMPILE_DEFINITIONS SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c

@@ -273,6 +273,30 @@ static void show(struct action *a, struct cluster c, int64_t elapsed_ms)
     model_unref(m);
 }
 
+static void test_spellings_of_the_partition(UNUSED void **state)
+{
+    static const struct {
+        const char *args[3];
+        int count;
+        bool is_possible;
+    } cases[] = {{{"logs-1-0"}, 1, true},         {{"logs-1-0", "12"}, 2, true},
+                 {{"logs-1:0", "12"}, 2, true},   {{"logs-1-0", "0"}, 2, false},
+                 {{"logs-1", "0"}, 2, true},      {{"logs-1", "0", "12"}, 3, true},
+                 {{"logs-1", "0", "0"}, 3, false}};
+    const struct model *m = observe(&(struct cluster){.reports = {LOST(2)}, .topic = "logs-1"});
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        struct action a = {0};
+        struct action_spec spec;
+        struct err_text text;
+        assert_int_equal(
+            action_parse(&spec, &action_skip_damage, c->args, c->count, 0, NULL, &text), ERR_NONE);
+        assert_int_equal(action_open(&a, m, "localhost:9092", &spec, &text), ERR_NONE);
+        assert_int_equal(a.plan.possible, c->is_possible);
+        action_free(&a);
+    }
+    model_unref(m);
+}
+
 static void test_skip_waits_for_every_replica(void **state)
 {
     (void)state;
@@ -304,6 +328,7 @@ int main(void)
         cmocka_unit_test(test_apache_kafka_is_unknown),
         cmocka_unit_test(test_redacted_recording),
         cmocka_unit_test(test_plans),
+        cmocka_unit_test(test_spellings_of_the_partition),
         cmocka_unit_test(test_skip_waits_for_every_replica),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
