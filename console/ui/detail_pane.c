@@ -194,7 +194,10 @@ static int draw_details(const struct view *v, const struct row *row, struct scre
     }
     int rows = MAX(body.rows - MAX((int)v->table.row_count, 1) - 2, body.rows / 2);
     int used = row == NULL ? 0 : draw_lines(v, row, s, fitted_rows(body, rows, rows - rows / 3));
-    draw_lines(v, NULL, s, bottom_rows(body, rows - used));
+    used += draw_lines(v, NULL, s, bottom_rows(body, rows - used));
+    if (v->ops->shows_brokers && rows - used >= MIN_TABLE_ROWS) {
+        draw_preview(v, &VIEW_TARGET(VIEW_BROKERS), s, body, rows - used);
+    }
     return rows;
 }
 

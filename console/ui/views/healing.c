@@ -113,6 +113,7 @@ const struct view_ops view_healing = {
     .load = load,
     .head = head,
     .details = details,
+    .shows_brokers = true,
     .has_problem = is_blocked,
     .opens = VIEW_REASSIGNMENTS,
 };

@@ -68,7 +68,7 @@ static int draw_in_full(const struct model_cause *c, struct screen *s, struct ar
                          area.columns - SEVERITY_CELLS};
     if (c->remedy[0] != '\0') {
         text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
-        rows += panel_draw_text(s, below, selected ? STYLE_NORMAL : STYLE_DIM, text);
+        rows += panel_draw_text(s, below, selected ? STYLE_EMPHASIS : STYLE_NORMAL, text);
     }
     return rows;
 }

@@ -82,7 +82,7 @@ static const struct column columns[] = {
     {FIELD(partition, "partition"), 4, 0, TEXT_RIGHT, 0},
     {FIELD(partition, "leader"), 6, 0, TEXT_LEFT, 0, mark_leader},
     {FIELD(partition, "leader_epoch"), 5, 0, TEXT_RIGHT, 9},
-    {"replicas", 8, 24, TEXT_LEFT, 6, .value = replicas_value},
+    {"replicas", 8, 24, TEXT_LEFT, 4, .value = replicas_value},
     {"ISR", 5, 24, TEXT_LEFT, 1, .value = isr_value},
     {"follower lag", 12, 48, TEXT_LEFT, 0, .value = lag_value},
     {FIELD(partition, "lag_bytes"), 9, 0, TEXT_RIGHT, 10},

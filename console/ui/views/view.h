@@ -239,7 +239,8 @@ struct view_ops {
     void (*head)(const struct view *v, struct view_head *h);
     /* Adds a title and lines about a row or, if that is NULL, about the whole view. May be NULL. */
     void (*details)(const struct view *v, const struct row *row, struct view_head *h);
-    int detail_rows; /* If set, only the screen shows details: those of a row, in this height. */
+    int detail_rows;    /* If set, only the screen shows details: those of a row, in this height. */
+    bool shows_brokers; /* The list of brokers takes the rows that the details leave. */
     /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
     /* Appends the command with which the reassign key opens the prompt, or returns false if the row
