@@ -4,6 +4,7 @@
 #include "broker/env/audit.h"
 #include "broker/history/node_history.h"
 #include "broker/history/summary.h"
+#include "common/base/quantity.h"
 #include "common/wire/messages/acknowledge_losses.h"
 #include "common/wire/messages/describe_history.h"
 #include "common/wire/messages/describe_statistics.h"
@@ -175,8 +176,8 @@ void api_acknowledge_losses(struct request *request)
     if (body->last_loss > history->state.acknowledged_loss) {
         struct audit_batch audit = {0};
         audit_add(&audit, api_requester(request),
-                  "acknowledged %" PRId64 " report(s) of lost records on broker %d",
-                  body->last_loss - history->state.acknowledged_loss, history->node_id);
+                  "acknowledged %" PRId64 " report%s of lost records on broker %d",
+                  QUANTITY(body->last_loss - history->state.acknowledged_loss), history->node_id);
         node_history_acknowledge(history, body->last_loss);
         audit_write(history->env, &audit, true);
     }

@@ -15,6 +15,7 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
+#include "common/base/quantity.h"
 #include "common/wire/adoption.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/adopt_topic.h"
@@ -259,8 +260,8 @@ void adopt_topic_handle(struct controller *controller, struct api_call *call,
         return;
     }
     audit_about_topic(&controller->audit, self.name);
-    controller_audit(controller, call,
-                     "adopted topic %s with id %s, %d partition(s) and %d open transaction(s)",
-                     self.name, UUID_TEXT(&request->topic_id), (int)request->partitions.count,
-                     (int)request->transactions.count);
+    controller_audit(
+        controller, call, "adopted topic %s with id %s, %d partition%s and %d open transaction%s",
+        self.name, UUID_TEXT(&request->topic_id), QUANTITY((int)request->partitions.count),
+        QUANTITY((int)request->transactions.count));
 }

@@ -17,6 +17,7 @@
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). */
 #include "broker/controller/broker_failover.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_partition.h"
 
@@ -309,10 +310,10 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     if (isr_update->moved_from_unreachable > 0) {
         env_warn(controller->env,
                  "controller: moved the leadership of %" PRId32
-                 " partition(s) away from broker %" PRId32
+                 " partition%s away from broker %" PRId32
                  ", which its followers cannot reach; check the network and the firewall rules "
                  "for its inter-broker listener",
-                 isr_update->moved_from_unreachable, request->broker_id);
+                 QUANTITY(isr_update->moved_from_unreachable), request->broker_id);
     }
     env_info(controller->env,
              "controller: broker %" PRId32 " changed the ISR of %" PRId32

@@ -1,6 +1,7 @@
 /* Applies metadata records to the controller's image and appends them to the metadata log. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metrics/counters.h"
+#include "common/base/quantity.h"
 #include "common/wire/messages/config_record.h"
 
 int64_t controller_slice_items(const struct controller *controller)
@@ -161,15 +162,15 @@ static void log_partition_failures(const struct controller *controller)
     const struct partition_failures *failures = &controller->failures;
     if (failures->offline_count > 0) {
         env_warn(controller->env,
-                 "controller: %zu partition(s) went offline because no in-sync replica is "
+                 "controller: %zu partition%s went offline because no in-sync replica is "
                  "available (first: %s)",
-                 failures->offline_count, failures->first_offline.text);
+                 QUANTITY(failures->offline_count), failures->first_offline.text);
     }
     if (failures->unclean_count > 0) {
         env_warn(controller->env,
-                 "controller: unclean leader election for %zu partition(s); acknowledged records "
+                 "controller: unclean leader election for %zu partition%s; acknowledged records "
                  "may be lost (first: %s)",
-                 failures->unclean_count, failures->first_unclean.text);
+                 QUANTITY(failures->unclean_count), failures->first_unclean.text);
     }
 }
 

@@ -18,6 +18,7 @@
 #include "broker/controller/broker_failover.h"
 
 #include "broker/metadata/partitions_by_broker.h"
+#include "common/base/quantity.h"
 
 enum { ELECTION_BUSY_RETRY_MS = 10 };
 enum { LOGGED_MAX = 1000 /* Further lines would be formatted only to be suppressed. */ };
@@ -119,22 +120,22 @@ static void log_result(const struct failover *failover)
     if (failover->changed > 0) {
         logger_line(logger,
                     failover->request.kind == FAILOVER_UNHEALTHY ? LOGGER_WARN : LOGGER_INFO,
-                    "controller: updated %zu partition(s) because %s", failover->changed,
+                    "controller: updated %zu partition%s because %s", QUANTITY(failover->changed),
                     failover->reason.text);
     }
     if (failover->empty > 0) {
         logger_warn(logger,
-                    "controller: %zu partition(s) restart with an empty log: %s, and "
+                    "controller: %zu partition%s will restart with an empty log: %s, and "
                     "restarted without the log directory that held their data",
-                    failover->empty, failover->reason.text);
+                    QUANTITY(failover->empty), failover->reason.text);
     }
     if (failover->blocked > 0) {
         logger_warn(
             logger,
-            "controller: %zu partition(s) remain offline because their last in-sync replica "
+            "controller: %zu partition%s will remain offline because the last in-sync replica "
             "lost its log directory; restore the directory, or run an unclean leader "
             "election, which takes the most complete remaining log",
-            failover->blocked);
+            QUANTITY(failover->blocked));
     }
 }
 

@@ -3,6 +3,7 @@
 #include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/partition_record.h"
@@ -41,8 +42,8 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
     if (replication_factor > 0 && count != replication_factor) {
         return ERR_FAIL(text, false,
                         "a partition is assigned %" PRId32
-                        " replica(s), but the topic's other partitions have %" PRId32,
-                        count, replication_factor);
+                        " replica%s, but the topic's other partitions have %" PRId32,
+                        QUANTITY(count), replication_factor);
     }
     return true;
 }
@@ -163,9 +164,9 @@ add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
     int32_t factor = reassign_target_count(topic->partitions[0]);
     if (requested->assignments.count != requested->count - first) {
         return ERR_FAIL(&growth->text, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                        "%" PRId32 " partition(s) would be added, but the request has %" PRId32
-                        " replica assignment(s)",
-                        requested->count - first, requested->assignments.count);
+                        "%" PRId32 " partition%s would be added, but the request has %" PRId32
+                        " replica assignment%s",
+                        QUANTITY(requested->count - first), QUANTITY(requested->assignments.count));
     }
     for (int32_t i = 0; i < requested->assignments.count; i++) {
         const int32_t *ids = requested->assignments.items[i].broker_ids.items;
@@ -203,9 +204,9 @@ static enum kafka_error add_partitions(struct growth *growth,
     if (requested->count <= first) {
         return ERR_FAIL(&growth->text, KAFKA_INVALID_PARTITIONS,
                         "the topic already has %" PRId32
-                        " partition(s); the requested count of %" PRId32
+                        " partition%s; the requested count of %" PRId32
                         " must be greater than the current count",
-                        first, requested->count);
+                        QUANTITY(first), requested->count);
     }
     if (requested->count > IMAGE_PARTITIONS_MAX) {
         return ERR_FAIL(&growth->text, KAFKA_INVALID_PARTITIONS,

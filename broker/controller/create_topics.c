@@ -2,6 +2,7 @@
  * in one batch. */
 #include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/topic_record.h"
@@ -315,8 +316,8 @@ static void log_result(const struct creation *creation, enum kafka_error error)
     } else if (!request->validate_only) {
         audit_about_topic(&creation->controller->audit, creation->name);
         controller_audit(creation->controller, call,
-                         "created topic %s with %" PRId32 " partition(s) and replication factor %d",
-                         creation->name, creation->result->num_partitions,
+                         "created topic %s with %" PRId32 " partition%s and replication factor %d",
+                         creation->name, QUANTITY(creation->result->num_partitions),
                          creation->result->replication_factor);
     }
 }

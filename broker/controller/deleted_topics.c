@@ -23,6 +23,7 @@
 #include "broker/metadata/restores.h"
 #include "broker/metadata/topic_collisions.h"
 #include "broker/controller/adopt_topic.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/begin_transaction_record.h"
@@ -265,8 +266,8 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
     audit_about_topic(&controller->audit, topic->name);
-    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s", topic->name,
-                     (int)topic->partition_count,
+    controller_audit(controller, call, "deleted topic %s with %d partition%s%s", topic->name,
+                     QUANTITY((int)topic->partition_count),
                      is_held != should_hold ? "; too many were deleted at once to hold it" : "");
     return is_held;
 }
@@ -707,10 +708,11 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
         REFUSE_UNDELETE(call, TOPIC_ALREADY_EXISTS, "a newer topic has the name %s; delete%s it",
                         other->name, successor != NULL ? " or replace" : "");
     } else if (count_lost(image, &state) > 0 && !request->allow_lost) {
-        REFUSE_UNDELETE(call, REPLICA_NOT_AVAILABLE,
-                        "%d of the %d partition(s) of %s have no complete replica left; allow lost "
-                        "partitions to undelete the rest",
-                        (int)count_lost(image, &state), (int)topic->partition_count, name);
+        REFUSE_UNDELETE(
+            call, REPLICA_NOT_AVAILABLE,
+            "%d of the %d partition%s of %s would have no complete replica left; allow lost "
+            "partitions to undelete the rest",
+            (int)count_lost(image, &state), QUANTITY((int)topic->partition_count), name);
     } else if (successor != NULL &&
                (!controller->config.delete_topic_enable ||
                 deleted_topics_check(controller, call, successor, &(struct hold_budget){0}, records,

@@ -23,6 +23,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
+#include "common/base/quantity.h"
 #include "common/wire/messages/partition_change_record.h"
 
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
@@ -360,8 +361,8 @@ static void log_change(const struct partition_change *change, const struct image
         bool adds = ids_contain_all(after->replicas, before->adding);
         logger_partition(logger, LOGGER_INFO, change->topic->name, before->partition,
                          "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
-                         " replica(s), %" PRId32 " removed: %s",
-                         change->topic->name, before->partition, after->replicas.count,
+                         " replica%s, %" PRId32 " removed: %s",
+                         change->topic->name, before->partition, QUANTITY(after->replicas.count),
                          before->replicas.count - after->replicas.count,
                          adds ? "all added replicas are in the ISR"
                               : "the new replicas were dropped from the assignment");

@@ -10,6 +10,7 @@
  * the other brokers. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/cordons.h"
+#include "common/base/quantity.h"
 
 enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };
 enum { PROMISE_DELAY_MS = 6000 }; /* Three default heartbeat intervals. */
@@ -348,10 +349,10 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     if (replication_factor > usable) {
         return ERR_FAIL(
             text, false,
-            "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
-            " broker(s) can host them; lower the replication factor, add brokers, cancel a "
+            "the request is for %" PRId32 " replica%s per partition, but only %" PRId32
+            " broker%s can host them; lower the replication factor, add brokers, cancel a "
             "drain or uncordon log directories",
-            replication_factor, usable);
+            QUANTITY(replication_factor), QUANTITY(usable));
     }
     struct placer placer = {.controller = controller, .demand = demand};
     placer.candidates = arena_array(arena, (size_t)usable, sizeof *placer.candidates);

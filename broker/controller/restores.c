@@ -9,6 +9,7 @@
 #include "broker/metadata/internal_topics.h"
 
 #include "broker/metadata/restores.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/take_over_topic.h"
@@ -153,8 +154,8 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     put_new_partitions(update, row);
     audit_about_topic(&update->controller->audit, name);
     controller_audit(update->controller, update->call,
-                     "created topic %s with %" PRId32 " partition(s) for a restore", name,
-                     row->partition_count);
+                     "created topic %s with %" PRId32 " partition%s for a restore", name,
+                     QUANTITY(row->partition_count));
     response->topic_id = row->topic_id;
     return KAFKA_NONE;
 }

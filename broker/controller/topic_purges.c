@@ -11,6 +11,7 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/release_level.h"
 #include "broker/metadata/restores.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/broker_heartbeat.h"
@@ -242,7 +243,7 @@ static const char *explain_silence(const struct image_broker *broker)
 static const char *describe_pending(const struct image *image,
                                     const struct stored_topic_purge *purge, struct arena *arena)
 {
-    const char *text = arena_printf(arena, "%d broker(s) left", (int)purge->pending.count);
+    const char *text = arena_printf(arena, "%d broker%s left", QUANTITY((int)purge->pending.count));
     int count = 0;
     FOR_EACH_ITEM(one, purge->pending) {
         const char *cause = explain_silence(image_broker(image, one->id));

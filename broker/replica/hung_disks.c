@@ -3,6 +3,7 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/replica_internal.h"
+#include "common/base/quantity.h"
 
 /* A batch stays queued after its request has timed out and released its memory charge, so the
  * producers' retries would otherwise accumulate for as long as the disk hangs. */
@@ -105,8 +106,8 @@ void replicas_resign_unlisted(struct replica_manager *manager,
     }
     if (resigned > 0) {
         env_warn(manager->env,
-                 "the metadata log hangs, and this broker no longer leads %d partition(s); "
+                 "the metadata log hangs, and this broker no longer leads %d partition%s; "
                  "redirecting their clients to other brokers",
-                 resigned);
+                 QUANTITY(resigned));
     }
 }

@@ -7,6 +7,7 @@
  * Failure modes: assignments that fail are retried with exponential backoff for as long as they
  * differ. Nothing is sent if the metadata.version predates directory assignments. */
 #include "broker/server/server_internal.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/assign_replicas_to_dirs.h"
 
@@ -102,8 +103,8 @@ static void apply_response(struct broker *broker,
         env_warn(
             broker->env,
             "the controller rejected the log directory assignment of %" PRId32
-            " partition(s) (%s), which will be retried%s",
-            rejected, kafka_error_name(error),
+            " partition%s (%s), which will be retried%s",
+            QUANTITY(rejected), kafka_error_name(error),
             error == KAFKA_KAFKA_STORAGE_ERROR
                 ? ": their previous directory is missing and no other replica has their data. "
                   "Mount it and restart, or accept the loss with `barnabas partition elect-unclean`"
@@ -125,8 +126,8 @@ static void on_response(void *ctx, const void *body)
         env_log(
             broker->env,
             warning_limit_level(broker->env, &self->request.warning, response->error_code),
-            "cannot report the log directories of %zu partition(s) to the controller: %s; retrying",
-            self->count, kafka_error_name(response->error_code));
+            "cannot report the log directories of %zu partition%s to the controller: %s; retrying",
+            QUANTITY(self->count), kafka_error_name(response->error_code));
         schedule_retry(broker);
     } else {
         apply_response(broker, response);

@@ -2,6 +2,7 @@
 #include "broker/server/internal_topics.h"
 
 #include "broker/server/server_internal.h"
+#include "common/base/quantity.h"
 
 /* The number of registered brokers alone proves nothing, because others may be about to start. The
  * first node of a dynamic quorum is its only voter for a while, but it lists the other controllers
@@ -46,11 +47,11 @@ void internal_topics_check_replication(struct broker *broker, const struct image
         int32_t replicas = fewest_replicas(image_topic_by_name(broker->image, topic->name));
         if (replicas < wanted && broker->advised_replication_factors[i] != wanted) {
             env_warn(broker->env,
-                     "topic %s has partitions with only %d replica(s), although the cluster has "
+                     "topic %s has partitions with only %d replica%s, although the cluster has "
                      "%d brokers and %s is %d. A broker failure can lose %s. Run: barnabas "
                      "topic set-replicas %s %d",
-                     topic->name, replicas, brokers, topic->replication_factor_setting, configured,
-                     topic->contents, topic->name, wanted);
+                     topic->name, QUANTITY(replicas), brokers, topic->replication_factor_setting,
+                     configured, topic->contents, topic->name, wanted);
         }
         broker->advised_replication_factors[i] = replicas < wanted ? wanted : 0;
     }

@@ -10,6 +10,7 @@
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "common/base/quantity.h"
 
 enum { INTERVAL_MS = 5000, REPLICAS_PER_SAMPLE = 4096, MINUTE_MS = 60000, DAY_MS = 86400000 };
 
@@ -103,8 +104,9 @@ static void check_integrity(struct self_check *self, struct log_dir *dir, struct
 {
     struct log_damage_stats damage = log_dir_damage_stats(dir);
     if (update_counter(&sample->damage, damage.found + damage.rebuilt_files)) {
-        observe(self, NODE_DAMAGE_FOUND, "%lld range(s) or file(s) in %s since the node started",
-                (long long)sample->damage, log_dir_path(dir));
+        observe(self, NODE_DAMAGE_FOUND, "%lld range%s or file%s in %s since the node started",
+                QUANTITY((long long)sample->damage), sample->damage == 1 ? "" : "s",
+                log_dir_path(dir));
     }
     struct log_scrub_progress scrub = log_dir_scrub_progress(dir);
     /* The sum is positive, so that the first sample counts as progress. */
@@ -168,9 +170,9 @@ static void check_process(struct self_check *self)
     long long left_ms = facts.tls_expires_ms - env_timestamp_ms(broker->env);
     if (facts.tls_listener != NULL && left_ms / DAY_MS < HEALTH_CERTIFICATE_DAYS) {
         observe(self, NODE_CERTIFICATE,
-                left_ms > 0 ? "that of listener %s expires within %lld day(s)"
+                left_ms > 0 ? "that of listener %s expires within %lld day%s"
                             : "that of listener %s has expired",
-                facts.tls_listener, left_ms / DAY_MS + 1);
+                facts.tls_listener, QUANTITY(left_ms / DAY_MS + 1));
         self->states[NODE_CERTIFICATE].expires_ms = facts.tls_expires_ms;
     }
     struct histogram delays =
@@ -189,8 +191,8 @@ static void check_purges(struct self_check *self)
         count += row->number == 0; /* The number is the offset at which the purge finished. */
     }
     if (count > 0) {
-        observe(self, NODE_PURGE, "the cluster may still have records of %d purged topic(s)",
-                count);
+        observe(self, NODE_PURGE, "the cluster may still have records of %d purged topic%s",
+                QUANTITY(count));
     }
 }
 

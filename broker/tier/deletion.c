@@ -13,6 +13,7 @@
 #include "broker/log/log.h"
 #include "broker/metrics/counters.h"
 #include "broker/tier/backup.h"
+#include "common/base/quantity.h"
 
 /* How long a fenced broker is assumed to be paused, and able to continue an upload. */
 enum { PAUSE_MAX_MS = 600000 };
@@ -112,12 +113,13 @@ static void report_result(struct segment_deletion *deletion)
     }
     if (unfinished > 0) {
         tier_log_line(partition, LOGGER_INFO,
-                      "removed %zu unfinished segment upload(s) from remote storage", unfinished);
+                      "removed %zu unfinished segment upload%s from remote storage",
+                      QUANTITY(unfinished));
     }
     if (deleted > 0) {
         tier_log_line(partition, LOGGER_INFO,
-                      "deleted %zu remote segment(s) between offsets %lld and %lld", deleted,
-                      (long long)first_offset, (long long)last_offset);
+                      "deleted %zu remote segment%s between offsets %lld and %lld",
+                      QUANTITY(deleted), (long long)first_offset, (long long)last_offset);
     }
     if (deletion->failure.text[0] != '\0') {
         tiered_partition_fail(partition, &partition->delete_backoff, &deletion->failure);

@@ -82,8 +82,8 @@ bool destination_accepts(struct destination *d, const struct message *m, struct 
     } else if (d->is_compacted && m->key.raw.size < 0) {
         err_set(error, "%s is compacted, so it rejects a record without a key", topic);
     } else if (m->codec == BATCH_NONE && message_payload_bytes(m) > d->max_message_bytes) {
-        err_set(error, "%s rejects a record of %" PRId64 " bytes; raise its max.message.bytes",
-                topic, message_payload_bytes(m));
+        err_set(error, "%s rejects a record of %s; raise its max.message.bytes", topic,
+                TEXT_SIZE(message_payload_bytes(m)));
     } else if (age_ms > d->before_max_ms || -age_ms > d->after_max_ms) {
         err_set(error,
                 "%s rejects the timestamp because of its message.timestamp.%s.max.ms; use "

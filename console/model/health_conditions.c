@@ -274,8 +274,8 @@ static void describe_forgotten_mark(const struct model *m, struct model_cause *o
     ASSERT(first != NULL);
     text_add(out->what, "broker %d has been in maintenance for %s", (int)first->broker,
              TEXT_AGE(m->taken_ms - first->since_ms));
-    text_add(out->symptoms, "self-healing ignores %s running broker(s)",
-             TEXT_COUNT(count_forgotten_marks(m)));
+    text_add(out->symptoms, "self-healing ignores %s running broker%s",
+             TEXT_COUNT(count_forgotten_marks(m)), text_plural(count_forgotten_marks(m)));
     text_add(out->remedy, ": barnabas broker end-maintenance %d", (int)first->broker);
 }
 

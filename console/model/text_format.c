@@ -3,6 +3,7 @@
 #include <langinfo.h>
 #include <wchar.h>
 
+#include "common/base/quantity.h"
 #include "console/model/model.h"
 #include "common/base/utf8.h"
 
@@ -207,18 +208,8 @@ char *text_count(int64_t value, char out[TEXT_MAX])
 
 char *text_size(int64_t bytes, char out[TEXT_MAX])
 {
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    if (!model_known(bytes)) {
-        return text_number(bytes, out);
-    }
-    double shown = (double)bytes;
-    size_t unit = 0;
-    while (shown >= 1023.95 && unit + 1 < sizeof units / sizeof *units) {
-        shown /= 1024;
-        unit++;
-    }
-    return unit == 0 ? text_format(out, "%" PRId64 " B", bytes)
-                     : text_format(out, "%.1f %s", shown, units[unit]);
+    return model_known(bytes) ? text_format(out, "%s", quantity_size(bytes).text)
+                              : text_number(bytes, out);
 }
 
 char *text_age(int64_t age_ms, char out[TEXT_MAX])

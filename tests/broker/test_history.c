@@ -174,7 +174,7 @@ static void test_unclean_election_stays_until_acknowledged(UNUSED void **state)
         }
         assert_int_equal(acknowledge(b, NULL, seen), KAFKA_NONE);
         assert_int_equal(acknowledge(b, NULL, seen), KAFKA_NONE);
-        expect(list(b), "acknowledged 1 report(s)", 1);
+        expect(list(b), "acknowledged 1 report of", 1);
     }
     brokers_run(t, 1000);
     brokers_cycle_power(t);

@@ -339,7 +339,7 @@ static void test_rebuilds_in_the_same_rack_after_the_delay(void **state)
     AWAIT(describe()->goals.count == 0 && stored_table_count(image(), STORED_INTENTS) == 0);
     assert_int_equal(replicas_on(6), 7);
     assert_int_equal(started_count, 6);
-    assert_int_equal(decisions("finished the rebuild of broker 3 after 6 move(s)"), 1);
+    assert_int_equal(decisions("finished the rebuild of broker 3 after 6 moves of"), 1);
     assert_int_equal(count_events(HISTORY_HEALING, "t"), 6);
     assert_int_equal(count_events(HISTORY_REPLICAS_REPLACED, NULL), 1);
     struct healing_metrics metrics;
@@ -1059,7 +1059,7 @@ static void test_authorization_and_audit(void **state)
     await_empty(2);
     *logger = original;
     struct wire_str text = wire_str((const char *)lines.data);
-    assert_true(mentions(text, "requested the drain of broker 2 at 10000 bytes/s"));
+    assert_true(mentions(text, "requested the drain of broker 2 at 9.8 KiB/s"));
     assert_true(mentions(text, "audit: self-healing reassigned t-0 from brokers 1,2 to 1,3 for the "
                                "drain of broker 2, to empty the broker"));
     bytes_free(&lines);

@@ -144,7 +144,7 @@ static void a_broker_that_missed_everything_erases_its_copy(UNUSED void **state)
     kill_third_broker();
     delete_and_purge();
     brokers_produce(t, "other", 5);
-    expect_status("1 broker(s) left; broker 3 is down");
+    expect_status("1 broker left; broker 3 is down");
     assert_int_equal(count_copies(1) + count_copies(2), 0);
     brokers_start(t, 3);
     brokers_cycle_power(t);
@@ -247,7 +247,7 @@ static void a_broker_of_other_software_is_named(UNUSED void **state)
     record_list_add(&records, RECORD_REGISTER_BROKER, 3, &record);
     append(&records);
     delete_and_purge();
-    expect_status("1 broker(s) left; broker 9 runs Apache Kafka");
+    expect_status("1 broker left; broker 9 runs Apache Kafka");
 }
 
 static void the_store_is_awaited_and_searched(UNUSED void **state)

@@ -80,7 +80,7 @@ def test_tools(tools):
     assert sorted(n for n in names if n.startswith('made')) == ['made-1-0', 'made-2-0', 'made-3-0'], names
     tools('topic made-1-0 already exists', 'TopicCommand', *bootstrap, '--create', '--topic', 'made-1-0', code=1)
     tools("reserved for the metadata log", 'TopicCommand', *bootstrap, '--create', '--topic', '__cluster_metadata', code=1)
-    tools('4 replica.s. per partition were requested', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
+    tools('is for 4 replicas per partition', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
 
     # Kill a broker. Its partitions get new leaders and are under-replicated until it restarts.
     whole = tools.until('', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions').strip()

@@ -2,6 +2,7 @@
  * errors). It only writes rows. The loop acts on them in its next step. */
 #include "broker/controller/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_self_healing.h"
 
@@ -57,8 +58,8 @@ static bool check_replication_factor(struct alteration *self, const struct image
         if (is_affected && available < factor) {
             REFUSE(self, INVALID_REPLICATION_FACTOR,
                    "topic %s has a replication factor of %" PRId32 ", but only %" PRId32
-                   " broker(s) would remain for it; add a broker, or lower the replication factor",
-                   topic->name, factor, available);
+                   " broker%s would remain for it; add a broker, or lower the replication factor",
+                   topic->name, factor, QUANTITY(available));
             return false;
         }
     }
@@ -149,10 +150,11 @@ static void start_goal(struct alteration *self, int32_t broker_id)
     if (id.trigger == HEALING_DRAIN) {
         row_write_goal(self->image, (struct goal_id){HEALING_FILL, broker_id}, NULL, self->records);
     }
-    controller_audit(controller, self->call, "requested %s at %" PRId64 " bytes/s per broker",
-                     explain_goal(id).text,
-                     row.bytes_per_second > 0 ? row.bytes_per_second
-                                              : self->healing->config.max_bytes_per_second);
+    controller_audit(
+        controller, self->call, "requested %s at %s/s per broker", explain_goal(id).text,
+        quantity_size(row.bytes_per_second > 0 ? row.bytes_per_second
+                                               : self->healing->config.max_bytes_per_second)
+            .text);
 }
 
 static void cancel_goal(struct alteration *self, int32_t broker_id)

@@ -4,6 +4,7 @@
  * planned, and is proposed or run. It ends when a later plan finds nothing left to do. An automatic
  * goal has no row until there is something to remember, so a broker's restart writes none. */
 #include "broker/controller/healing/healing_internal.h"
+#include "common/base/quantity.h"
 
 enum {
     DONE_RETENTION_MS = 3600 * 1000,
@@ -285,10 +286,10 @@ static void announce(struct healing *healing, struct goal *goal)
     if (plan != NULL && plan->waiting_count > 0 &&
         (starts || goal->state == HEALING_GOAL_PROPOSED) &&
         is_news(goal, starts ? ANNOUNCED_START : ANNOUNCED_PROPOSAL)) {
-        explain_decision(healing,
-                         "%s %s, with %" PRId32 " move(s) of %" PRId64 " bytes, because %s",
+        explain_decision(healing, "%s %s, with %" PRId32 " move%s of %s, because %s",
                          starts ? "is running" : "proposed", explain_goal(goal->id).text,
-                         plan->waiting_count, plan->waiting_bytes, explain_reason(goal).text);
+                         QUANTITY(plan->waiting_count), quantity_size(plan->waiting_bytes).text,
+                         explain_reason(goal).text);
     }
     for (enum obstacle i = 0; i < OBSTACLE_COUNT; i++) {
         if (goal->progress.blocked[i].is_present && i != OBSTACLE_STATE && is_news(goal, 1U << i)) {
@@ -345,9 +346,9 @@ static void conclude_goal(struct healing *healing, struct goal *goal)
     } else if (goal->is_stored && is_reached(goal, broker)) {
         if (row->status == GOAL_REQUESTED || row->moves_done > 0 || goal->announced != 0) {
             bool is_back = goal->id.trigger == HEALING_REBUILD && broker->replica_count > 0;
-            explain_decision(healing,
-                             "finished %s after %" PRId64 " move(s) of %" PRId64 " bytes%s",
-                             explain_goal(goal->id).text, row->moves_done, row->bytes_done,
+            explain_decision(healing, "finished %s after %" PRId64 " move%s of %s%s",
+                             explain_goal(goal->id).text, QUANTITY(row->moves_done),
+                             quantity_size(row->bytes_done).text,
                              is_back ? "; the broker's remaining replicas are online" : "");
         }
         goal->is_stored = row->status == GOAL_REQUESTED;

@@ -4,6 +4,7 @@
 #include "broker/controller/healing/healing.h"
 
 #include "broker/controller/healing/healing_internal.h"
+#include "common/base/quantity.h"
 
 enum { STEP_SPACING_MS = 10, MOVES_PER_SPACING_MS = 10 };
 
@@ -81,9 +82,9 @@ static void run_step(struct env_timer *timer)
         return;
     }
     env_warn(controller->env,
-             "controller: self-healing could not append %zu metadata record(s), and starts "
+             "controller: self-healing could not append %zu metadata record%s, and starts "
              "again from its stored state",
-             healing->records.count);
+             QUANTITY(healing->records.count));
     healing_stop(controller);
     healing_start(controller);
 }

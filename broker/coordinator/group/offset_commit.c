@@ -12,6 +12,7 @@
 #include "broker/env/history_event.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/restores.h"
+#include "common/base/quantity.h"
 #include "common/base/utf8.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_commit_key.h"
@@ -200,8 +201,8 @@ static void record_resets(const struct commit *commit, const struct coordinator_
                                   .name = wire_str_dup(call->arena, commit->group_id),
                                   .principal = coordinator_requester(call)};
     history_record(commit->service->env, &event,
-                   "requested a reset of %d offset(s) of group %.255s: %s", commit->reset_count,
-                   event.name, (const char *)commit->resets.data);
+                   "requested a reset of %d offset%s of group %.255s: %s",
+                   QUANTITY(commit->reset_count), event.name, (const char *)commit->resets.data);
 }
 
 /* Adds one partition's offset to the batch, and returns the partition's own error. */

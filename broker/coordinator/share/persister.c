@@ -5,6 +5,7 @@
 #include "broker/coordinator/share/state_messages.h"
 #include "broker/rpc/batch.h"
 #include "common/base/logger_limit.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/message_keys.h"
 
@@ -153,10 +154,10 @@ static void report_timeout(struct pending_state_call *pending, const struct stat
     if (logger_limit_is_first(&persister->warning, env_now_ms(persister->env),
                               WARNING_INTERVAL_MS)) {
         env_warn(persister->env,
-                 "share group %.200s: %s failed after %d attempt(s): %s; check the leaders and "
+                 "share group %.200s: %s failed after %d attempt%s: %s; check the leaders and "
                  "in-sync replicas of __share_group_state",
-                 pending->call->group_id, wire_api_of(entry->api_key)->name, entry->base.attempts,
-                 state->error_message);
+                 pending->call->group_id, wire_api_of(entry->api_key)->name,
+                 QUANTITY(entry->base.attempts), state->error_message);
     }
 }
 

@@ -21,6 +21,7 @@
 #include "broker/log/format/segment_file.h"
 #include "broker/log/load/topic_id_file.h"
 #include "common/base/crc32c.h"
+#include "common/base/quantity.h"
 
 enum { UNREADABLE_MAX_BLOCKS = 64 };
 
@@ -438,8 +439,8 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
     if (replay->restored_bytes > 0) {
         logger_info(logger,
                     "log directory %s: restored %" PRId64
-                    " bytes of %zu segment(s) from the write-ahead journal",
-                    replay->dir_path, replay->restored_bytes, replay->restored_segments);
+                    " bytes of %zu segment%s from the write-ahead journal",
+                    replay->dir_path, replay->restored_bytes, QUANTITY(replay->restored_segments));
     }
     if (replay->damaged) {
         logger_error(logger,
@@ -449,12 +450,13 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
                      replay->dir_path);
     } else if (replay->skipped_segments > 0) {
         logger_warn(logger,
-                    "log directory %s: did not replay the write-ahead journal for %zu segment(s), "
+                    "log directory %s: did not replay the write-ahead journal for %zu segment%s, "
                     "such as one of %s, because another broker has opened them since the crash, or "
                     "their files were replaced or removed. Records from the last seconds before "
                     "the crash may "
                     "be missing; they are copied from other replicas where those exist",
-                    replay->dir_path, replay->skipped_segments, replay->skipped_partition);
+                    replay->dir_path, QUANTITY(replay->skipped_segments),
+                    replay->skipped_partition);
     }
     if (replay->set_aside_name[0] != '\0') {
         logger_warn(logger,

@@ -14,6 +14,7 @@
 #include "broker/tier/format/backup_check.h"
 #include "broker/tier/format/backup_settings.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/base/quantity.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/restore.h"
@@ -111,10 +112,11 @@ static void finish_loading(struct partition_restore *r)
     bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
     env_log(r->tier->env, is_whole ? LOGGER_INFO : LOGGER_WARN,
             "%.*s-%d: restored the log from offset %lld up to %lld, and aborted %d "
-            "transaction(s) without an outcome%s%s",
+            "transaction%s without an outcome%s%s",
             r->topic.name.size, r->topic.name.data, status->partition,
-            (long long)status->start_offset, (long long)status->end_offset, status->aborted_count,
-            status->omission.size > 0 ? "; " : "", status->omission.data);
+            (long long)status->start_offset, (long long)status->end_offset,
+            QUANTITY(status->aborted_count), status->omission.size > 0 ? "; " : "",
+            status->omission.data);
     restore_finish_attempt(r);
 }
 

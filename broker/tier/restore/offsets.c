@@ -2,6 +2,7 @@
  * group already has, so an attempt can be repeated. */
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/restore_offsets.h"
@@ -104,9 +105,9 @@ static void report_omissions(struct partition_restore *r)
     if (count > 0) {
         add_omission(
             r, wire_str(arena_printf(&a->arena,
-                                     "groups skip records in %d partition(s), such as offsets %lld "
+                                     "groups skip records in %d partition%s, such as offsets %lld "
                                      "to %lld of partition %d, which the backup does not have",
-                                     count, (long long)a->groups.needed_offsets[last],
+                                     QUANTITY(count), (long long)a->groups.needed_offsets[last],
                                      (long long)a->partitions[last].start_offset - 1, last)));
     }
 }

@@ -176,11 +176,11 @@ static void failures_are_logged_as_warnings(void **state)
     sim_run_for(fixture.sim, 9000);
     assert_int_equal(fixture_heartbeat(&fixture, 2, two, false, false, NULL), 0);
     assert_non_null(strstr((const char *)log.data, "fenced broker 1"));
-    assert_non_null(strstr((const char *)log.data, "2 partition(s) went offline"));
+    assert_non_null(strstr((const char *)log.data, "2 partitions went offline"));
     assert_null(strstr((const char *)log.data, "unclean"));
     fixture_configure(&fixture, IMAGE_RESOURCE_TOPIC, "a", "unclean.leader.election.enable",
                       "true");
-    assert_non_null(strstr((const char *)log.data, "unclean leader election for 2 partition(s)"));
+    assert_non_null(strstr((const char *)log.data, "unclean leader election for 2 partitions"));
     fixture_stop(&fixture);
     bytes_free(&log);
 }
