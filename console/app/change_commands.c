@@ -6,7 +6,7 @@
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {
-    json_auto_t *value = change_history_json(v->history, v->id == VIEW_CHANGE);
+    json_auto_t *value = change_history_json(v->history, v->ops->object == OBJECT_CHANGE);
     json_dumpf(value, to, JSON_INDENT(2) | JSON_ENSURE_ASCII | JSON_ENCODE_ANY);
     fputc('\n', to);
 }

@@ -553,7 +553,7 @@ static const struct command commands[] = {
      "preview and produce a record; the rest of the line is its value",
      .prompt = record_commands_produce, .prompt_view = &view_draft, .access = COMMAND_WRITES},
     {"republish", "[TOPIC[-PARTITION]]", "preview and produce a copy of the selected record",
-     .prompt = record_commands_republish},
+     .prompt = record_commands_republish, .access = COMMAND_WRITES},
     {"confirm", "CLUSTER", "produce the previewed record to a protected cluster",
      .prompt = record_commands_confirm},
     {"from", "FROM", "show messages starting at this offset or time",

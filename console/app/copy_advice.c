@@ -47,8 +47,7 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
         return;
     }
     if (list == NULL || strcmp(list->query.topic, call->words[0]) != 0) {
-        UI_WARN(ui,
-                "press t on the source topic and then P, or run barnabas topic copy in a shell");
+        UI_WARN(ui, "press t on the source topic first, or run barnabas topic copy in a shell");
         return;
     }
     LOCAL_BYTES(command);

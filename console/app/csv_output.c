@@ -42,9 +42,9 @@ json_t *json_of_view(const struct view *v)
         }
         return rows;
     }
-    json_auto_t *document = v->id == VIEW_CONTEXTS ? json_of_contexts(v->contexts)
+    json_auto_t *document = v->ops->source == SOURCE_CONTEXTS ? json_of_contexts(v->contexts)
                             : v->history != NULL
-                                ? change_history_json(v->history, v->id == VIEW_CHANGE)
+                                ? change_history_json(v->history, v->ops->object == OBJECT_CHANGE)
                                 : json_document(v->model, &v->scope);
     json_t *object = json_is_array(document) ? json_array_get(document, 0) : document;
     if (lists[0] == NULL) {

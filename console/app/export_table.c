@@ -27,11 +27,11 @@ static void print_rows(struct ui *ui, enum output_format format, FILE *to)
 {
     struct view *v = ui_view(ui);
     struct gaps gaps = listing_gaps_find(ui_displayed_model(ui), &v->scope, 0);
-    if (v->ops->shows_records) {
+    if (v->ops->source == SOURCE_RECORDS) {
         print_records(v, format, to);
     } else if (v->registry != NULL) {
         registry_session_print(v, format, to);
-    } else if (v->id == VIEW_CONTEXTS && format == FORMAT_JSON) {
+    } else if (v->ops->source == SOURCE_CONTEXTS && format == FORMAT_JSON) {
         json_text_print_new(json_of_contexts(v->contexts), to);
     } else if (v->history != NULL && format == FORMAT_JSON) {
         change_commands_print_json(v, to);
@@ -50,12 +50,13 @@ static void write_rows(struct ui *ui, const char *path)
 {
     bool json = ends_with(path, ".json");
     const struct view *v = ui_view(ui);
-    bool unread = v->id == VIEW_CONTEXTS   ? v->contexts == NULL
-                  : v->ops->shows_registry ? v->registry == NULL
-                                           : ui_displayed_model(ui) == NULL;
+    bool unread = v->ops->source == SOURCE_CONTEXTS   ? v->contexts == NULL
+                  : v->ops->source == SOURCE_REGISTRY ? v->registry == NULL
+                                                      : ui_displayed_model(ui) == NULL;
     bool csv = ends_with(path, ".csv");
-    if ((json || csv) && (v->id == VIEW_HELP || v->id == VIEW_SCHEMA || unread ||
-                          (v->ops->shows_changes && v->history == NULL))) {
+    if ((json || csv) &&
+        (v->ops->source == SOURCE_GRAMMAR || v->ops->source == SOURCE_RECORD_SCHEMA || unread ||
+         (v->ops->source == SOURCE_JOURNAL && v->history == NULL))) {
         UI_INFORM(ui, "this screen has no data to export as %s", json ? "JSON" : "CSV");
         return;
     }
@@ -71,7 +72,7 @@ static void write_rows(struct ui *ui, const char *path)
         ui_set_message(ui, STYLE_GOOD, "exported to %s%s", path,
                        v->records != NULL ? " (only the records on this page)"
                        : (json && v->registry == NULL) ||
-                               (csv && v->ops->fields == NULL && !v->ops->shows_records)
+                               (csv && v->ops->fields == NULL && v->ops->source != SOURCE_RECORDS)
                            ? " (all fields, unfiltered)"
                            : "");
     } else {

@@ -98,7 +98,7 @@ static void on_read(void *ctx)
 /* Polls the health of all clusters in console.ini, but only while the cluster list is on screen. */
 static void update_context_monitor(struct app *app)
 {
-    bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
+    bool visible = ui_view(&app->ui)->ops->source == SOURCE_CONTEXTS;
     if (visible && app->contexts == NULL) {
         app->contexts = multi_cluster_monitor_new(&app->session.loop, on_read, app);
     }
@@ -135,7 +135,7 @@ static void process_ui_output(struct app *app)
     executor_advance(&app->executor);
     record_session_update(&app->records);
     update_context_monitor(app);
-    if (ui_view(&app->ui)->ops->shows_changes) {
+    if (ui_view(&app->ui)->ops->source == SOURCE_JOURNAL) {
         view_read_changes(ui_view(&app->ui));
     }
     poll_set_interval(app->session.poll, app->ui.interval_ms);

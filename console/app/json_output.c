@@ -116,7 +116,7 @@ static json_t *configs_of(const struct model *m, const struct view_target *targe
     json_t *list = json_array();
     FOR_EACH(all, m->settings, m->settings_count) {
         bool other = (all->group != NULL) != (target->group != NULL) ||
-                             all->loggers != (target->id == VIEW_LOGGERS)
+                             all->loggers != (view_ops_of(target->id)->rows == OBJECT_LOGGER)
                          ? true
                      : target->group != NULL ? strcmp(all->group, target->group) != 0
                      : target->topic != NULL
@@ -159,12 +159,14 @@ static json_t *explanation_of(const struct view *v, json_t *acls)
 
 /* The view of one group or transaction selects its row of their list. Unlike a screen, most JSON is
  * not narrowed to a broker or to a health condition. */
-static struct view_target listing_of(struct view_target to)
+static struct view_target widen_target(struct view_target to)
 {
-    to.id = view_is_of_group(to.id)     ? VIEW_GROUPS
-            : to.id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
-                                        : to.id;
-    to.broker = to.id == VIEW_DIR_REPLICAS || to.id == VIEW_EVENTS ? to.broker : MODEL_NO_BROKER;
+    const struct view_ops *ops = view_ops_of(to.id);
+    to.id = ops->object == OBJECT_GROUP         ? VIEW_GROUPS
+            : ops->object == OBJECT_TRANSACTION ? VIEW_TRANSACTIONS
+                                                : to.id;
+    to.broker = ops->object == OBJECT_DIRECTORY || ops->source == SOURCE_HISTORY ? to.broker
+                                                                                 : MODEL_NO_BROKER;
     to.events.rows = EVENT_ROWS_EVENTS;
     to.reason = MODEL_REASON_NONE;
     return to;
@@ -172,19 +174,20 @@ static struct view_target listing_of(struct view_target to)
 
 static json_t *rows_of(const struct model *m, struct view_target to)
 {
-    to = listing_of(to);
+    to = widen_target(to);
     const void *transaction = to.transaction == NULL ? NULL : transaction_find(m, to.transaction);
     json_t *list = json_array();
     struct view *v = view_new(&to);
     ASSERT(v->ops->fields != NULL);
     view_show(v, m);
     FOR_EACH(row, v->table.rows, v->table.row_count) {
-        if ((to.id != VIEW_GROUPS || to.group == NULL || strcmp(to.group, row->id.name) == 0) &&
-            (to.id != VIEW_TRANSACTIONS || to.transaction == NULL || row->item == transaction)) {
+        if ((v->ops->rows != OBJECT_GROUP || to.group == NULL ||
+             strcmp(to.group, row->id.name) == 0) &&
+            (to.transaction == NULL || row->item == transaction)) {
             json_array_append_new(list, json_of_struct(v->ops->fields, m, row->owner, row->item));
         }
     }
-    if (to.id == VIEW_PARTITIONS && to.topic != NULL && m->connect != NULL) {
+    if (v->ops->rows == OBJECT_PARTITION && to.topic != NULL && m->connect != NULL) {
         json_auto_t *users = json_object();
         FOR_EACH_CONNECTOR(c, m) {
             if (connector_uses_topic(c, to.topic)) {
@@ -196,35 +199,36 @@ static json_t *rows_of(const struct model *m, struct view_target to)
                             m->parts[MODEL_CONNECT].error == NULL ? users : json_null());
         }
     }
-    json_t *document = to.id == VIEW_EXPLAIN ? explanation_of(v, list) : list;
+    json_t *document = security_view_explanation(v) != NULL ? explanation_of(v, list) : list;
     view_free(v);
     return document;
 }
 
 json_t *json_document(const struct model *m, const struct view_target *target)
 {
-    switch (target->id) {
-    case VIEW_OVERVIEW:
+    const struct view_ops *ops = view_ops_of(target->id);
+    if (ops->fields != NULL) {
+        return rows_of(m, *target);
+    }
+    switch (ops->rows != OBJECT_NONE ? ops->rows : ops->object) {
+    case OBJECT_CLUSTER:
         return json_of_struct(&model_fields, m, NULL, m);
-    case VIEW_QUORUM:
+    case OBJECT_QUORUM_NODE:
         return json_of_struct(&quorum_fields, m, m, &m->quorum);
-    case VIEW_HEALING:
+    case OBJECT_GOAL:
         return json_of_struct(&healing_fields, m, m,
                               m->parts[MODEL_HEALING].is_unsupported ? model_healing_of(m)
                                                                      : m->healing);
-    case VIEW_CONFIGS:
-    case VIEW_LOGGERS:
+    case OBJECT_SETTING:
+    case OBJECT_LOGGER:
         return configs_of(m, target);
-    case VIEW_CLIENTS:
-    case VIEW_CLIENT:
-    case VIEW_PARTITION:
+    case OBJECT_CLIENT:
         return client_list_of(m, target);
-    case VIEW_CONNECTOR:
+    case OBJECT_CONNECTOR:
         return json_of_struct(&connector_fields, m, m, connector_find(m, target->connector));
-    case VIEW_WHAT_IF:
-        return what_if_json(m, target);
     default:
-        return rows_of(m, *target);
+        return target->rack != NULL || target->nodes != NULL ? what_if_json(m, target)
+                                                             : rows_of(m, *target);
     }
 }
 

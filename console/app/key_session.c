@@ -13,7 +13,7 @@ static void on_record(void *ctx, const struct message *m)
 static bool shows_sampled_partition(const struct record_session *s)
 {
     const struct view *v = ui_view(s->ui);
-    return v->id == VIEW_PARTITION && s->ui->recorded == NULL &&
+    return v->ops->object == OBJECT_PARTITION && s->ui->recorded == NULL &&
            v->scope.partition == s->keys.query.partition &&
            strcmp(v->scope.topic, s->keys.query.topic) == 0;
 }
@@ -56,7 +56,7 @@ void key_session_update(struct record_session *s)
     if (k->scanner != NULL && (k->is_finished || !shows_sampled_partition(s))) {
         key_session_stop(s);
     }
-    if (k->scanner != NULL || v->id != VIEW_PARTITION || s->ui->recorded != NULL ||
+    if (k->scanner != NULL || v->ops->object != OBJECT_PARTITION || s->ui->recorded != NULL ||
         v->model == NULL) {
         return;
     }

@@ -1,5 +1,6 @@
 #include "console/app/poll_priorities.h"
 
+#include "console/app/listing_gaps.h"
 #include "console/term/column.h"
 
 /* Gives priority to the partitions or groups on screen. */
@@ -10,9 +11,9 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
     size_t last = ui_visible_rows(ui, rows, &first);
     for (size_t i = first; i < last; i++) {
         const struct row_id *id = &v->table.rows[v->table.shown[i]].id;
-        if (v->ops->row_partitions) {
+        if (v->ops->rows == OBJECT_PARTITION) {
             poll_scope_add_partition(scope, id->name, (int32_t)id->number);
-        } else if (v->ops->row_groups) {
+        } else if (v->ops->rows == OBJECT_GROUP) {
             poll_scope_add_group(scope, id->name);
         }
     }
@@ -20,24 +21,24 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
 
 void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_target *view)
 {
-    scope->topic_settings = view->id == VIEW_TOPICS;
-    scope->broker_settings = view->id == VIEW_REASSIGNMENTS;
-    scope->features = view->id == VIEW_FEATURES;
-    if (view->id == VIEW_EVENTS) {
+    const struct view_ops *ops = view_ops_of(view->id);
+    const struct listing *listing = listing_of(view->id);
+    scope->topic_settings = listing->polls_topic_settings;
+    scope->broker_settings = listing->polls_broker_settings;
+    scope->features = ops->rows == OBJECT_FEATURE;
+    if (ops->source == SOURCE_HISTORY) {
         poll_scope_add_history(scope);
         text_format(scope->history_selection, "%s%.255s", view->group != NULL ? "group " : "",
                     text_or(view->group, text_or(view->topic, "")));
     }
     scope->connector = view->connector == NULL ? NULL : mem_strdup(view->connector);
-    scope->connect_detail = view->id == VIEW_CONNECTOR           ? CONNECT_CONFIG
-                            : view->id == VIEW_CONNECTOR_OFFSETS ? CONNECT_OFFSETS
-                            : view->id == VIEW_CONNECTOR_PLUGINS ? CONNECT_PLUGINS
-                                                                 : CONNECT_TOPICS;
-    if (view->id == VIEW_LOGGERS) {
+    scope->connect_detail =
+        listing->connect_detail != CONNECT_NO_DETAIL ? listing->connect_detail : CONNECT_TOPICS;
+    if (ops->rows == OBJECT_LOGGER) {
         poll_scope_add_loggers(scope, view->broker);
-    } else if (view->id == VIEW_CONFIGS && view->group != NULL) {
+    } else if (ops->rows == OBJECT_SETTING && view->group != NULL) {
         poll_scope_add_named_settings(scope, CONFIG_RESOURCE_GROUP, view->group);
-    } else if (view->id == VIEW_CONFIGS) {
+    } else if (ops->rows == OBJECT_SETTING) {
         poll_scope_add_settings(scope, view->topic, view->broker);
     }
 }
@@ -47,13 +48,13 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
     const struct view *v = ui_view(ui);
     struct poll_scope scope = {.parts = v->ops->parts | POLL_MONITORED_PARTS};
     poll_scope_add_history(&scope);
-    scope.restart_safety = v->id == VIEW_BROKERS || v->id == VIEW_WHAT_IF;
+    scope.restart_safety = listing_of(v->id)->polls_restart_safety;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);
     }
     poll_scope_add_view_settings(&scope, &v->scope);
-    if (v->id == VIEW_DIR_REPLICAS) {
+    if (v->ops->object == OBJECT_DIRECTORY) {
         scope.dir_contents[scope.dir_contents_count++] = v->scope.broker;
     }
     action_poll_scope(&ui->action, &scope);

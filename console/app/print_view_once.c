@@ -79,7 +79,7 @@ enum err print_view_prepare_details(struct options *o, UNUSED struct err_text *t
 
 static bool describes_topic(const struct options *o)
 {
-    return o->details && o->view == VIEW_PARTITIONS;
+    return o->details && view_ops_of(o->view)->rows == OBJECT_PARTITION;
 }
 
 static void print_overrides(const struct model_settings *s, FILE *to)
@@ -101,6 +101,7 @@ static void print_overrides(const struct model_settings *s, FILE *to)
 static void print_model(const struct model *m, const struct view_target *target,
                         const struct options *o, const struct gaps *gaps, FILE *to)
 {
+    const struct view_ops *ops = view_ops_of(target->id);
     enum output_format format = o->format;
     if (format == FORMAT_JSON) {
         json_print(m, target, gaps, to);
@@ -113,7 +114,7 @@ static void print_model(const struct model *m, const struct view_target *target,
         view_free(v);
         return;
     }
-    if (target->id == VIEW_OVERVIEW) {
+    if (ops->object == OBJECT_CLUSTER) {
         fprintf(to, "cluster  %s\n",
                 m->cluster_id == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(m->cluster_id));
     }
@@ -121,7 +122,7 @@ static void print_model(const struct model *m, const struct view_target *target,
         print_overrides(model_find_settings(m, target->topic, MODEL_NO_BROKER), to);
     }
     print_view(m, target, to);
-    for (int i = 0; o->details && target->id == VIEW_GROUPS && i < m->group_count; i++) {
+    for (int i = 0; o->details && ops->rows == OBJECT_GROUP && i < m->group_count; i++) {
         struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = m->groups[i].group);
         fprintf(to, "\ngroup %s\n", TEXT_SAFE(m->groups[i].group));
         print_view(m, &group, to);
@@ -185,8 +186,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (m->quorum.unanswered_ms != 0) {
         return once_quorum_wait_ms(o, m);
     }
-    bool shows_status =
-        o->check || o->view == VIEW_OVERVIEW || o->view == VIEW_GROUPS || o->view == VIEW_GROUP;
+    bool shows_status = o->check || listing_of(o->view)->shows_group_status;
     bool lists_transactions = m->parts[MODEL_TRANSACTIONS].read_ms != 0;
     if ((shows_status || lists_transactions) && transactions_count(m, TRANSACTION_SUSPECT) > 0) {
         return o->sample_ms;
@@ -203,7 +203,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
             return o->sample_ms;
         }
         /* The cluster's health lists a group without members only if its lag grows. */
-        if (group == NULL && (o->check || o->view == VIEW_OVERVIEW) &&
+        if (group == NULL && (o->check || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
             g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
             needed_ms = MIN(o->sample_ms, GROWTH_SAMPLE_MS);
         }
@@ -227,14 +227,16 @@ int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
 static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
     enum { CLIENT_SAMPLE_MS = 2000 };
-    if (o->view == VIEW_CLIENTS) {
+    if (view_ops_of(o->view)->rows == OBJECT_CLIENT) {
         return MIN(o->sample_ms, CLIENT_SAMPLE_MS);
     }
-    if ((o->view == VIEW_BROKERS || o->view == VIEW_OVERVIEW) && !model_quorum_is_lost(m) &&
-        once_broker_sampling_ms(o, m) > 0) {
+    if ((view_ops_of(o->view)->rows == OBJECT_BROKER ||
+         view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
+        !model_quorum_is_lost(m) && once_broker_sampling_ms(o, m) > 0) {
         return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
     }
-    return once_sampling_ms(o, m, o->view == VIEW_GROUP ? o->words[0] : NULL);
+    return once_sampling_ms(o, m,
+                            view_ops_of(o->view)->object == OBJECT_GROUP ? o->words[0] : NULL);
 }
 
 /* While all brokers are up, a gap is usually brief: a new partition's leader or a coordinator is
@@ -358,7 +360,8 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     session_open(&o.session, &events, &o);
     /* A slow broker is what a report of health is about, so it must not delay one. */
     bool reports_health =
-        options->check || (options->command != NULL && options->command->view == &view_overview);
+        options->check || (options->command != NULL && options->command->view != NULL &&
+                           options->command->view->object == OBJECT_CLUSTER);
     int64_t stage_ms = options_stage_ms(options);
     if (session_start_poller(&o.session, &options->target,
                              reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms,
@@ -417,9 +420,10 @@ static int security_status(const struct model *m, const struct view_target *targ
 {
     struct view *v = view_new(target);
     view_show(v, m);
+    const struct acl_explanation *explanation = security_view_explanation(v);
     int status = m->parts[v->ops->rows_from].state != MODEL_READ
                      ? 3
-                     : v->id == VIEW_EXPLAIN && !security_view_explanation(v)->allowed;
+                     : explanation != NULL && !explanation->allowed;
     view_free(v);
     return status;
 }
@@ -428,8 +432,9 @@ static int print_snapshot(const struct options *o, const struct model *m,
                           struct view_target *target, const struct gaps *gaps)
 {
     struct err_text text;
+    const struct view_ops *ops = view_ops_of(target->id);
     /* Events outlive their object. */
-    if (target->id != VIEW_EVENTS && !command_target_exists(target, m, &text)) {
+    if (ops->source != SOURCE_HISTORY && !command_target_exists(target, m, &text)) {
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 3;
     }
@@ -437,25 +442,25 @@ static int print_snapshot(const struct options *o, const struct model *m,
     if (fflush(stdout) != 0) {
         return 1;
     }
-    if (target->id == VIEW_GROUPS) {
+    if (ops->rows == OBJECT_GROUP) {
         explain_undecided_groups(o, m);
     }
     if (gaps->counts[GAP_INCOMPLETE] > 0) {
         return 3;
     }
     /* The commands below have nothing to show if their one request is refused. */
-    if ((target->id == VIEW_CONFIGS || target->id == VIEW_LOGGERS || target->id == VIEW_FEATURES) &&
+    if ((ops->rows & (OBJECT_SETTING | OBJECT_LOGGER | OBJECT_FEATURE)) != 0 &&
         m->parts[MODEL_SETTINGS].state != MODEL_READ) {
         return 3;
     }
-    if ((target->id == VIEW_HEALING && m->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED) ||
-        (target->id == VIEW_BACKUPS && m->parts[MODEL_RESTORES].is_unsupported)) {
+    if ((ops->rows == OBJECT_GOAL && m->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED) ||
+        (ops->rows == OBJECT_BACKUP && m->parts[MODEL_RESTORES].is_unsupported)) {
         return 3;
     }
     /* An empty table must not pass for "the group has none". */
     const struct model_group *g =
-        view_is_of_group(target->id) ? model_find_group(m, target->group) : NULL;
-    if (g != NULL && target->id != VIEW_GROUP && g->members_state != MODEL_READ) {
+        ops->object == OBJECT_GROUP ? model_find_group(m, target->group) : NULL;
+    if (g != NULL && ops->group_offset == NULL && g->members_state != MODEL_READ) {
         return 3;
     }
     return security_is_view(target->id) ? security_status(m, target) : 0;
@@ -512,7 +517,7 @@ static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
 {
     struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
     bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
-    if (o->view == VIEW_OVERVIEW || o->view == VIEW_GROUP) {
+    if (listing_of(o->view)->mentions_connectors) {
         scope->connect_detail = CONNECT_NO_DETAIL;
     } else if (!shows_connect && !(describes_topic(o) && o->format != FORMAT_CSV)) {
         return true;
@@ -550,7 +555,8 @@ static bool parse_target(const struct options *o, struct command_target *out, st
         return false;
     }
     out->view.events.rows = o->format == FORMAT_TABLE ? EVENT_ROWS_BOTH : EVENT_ROWS_EVENTS;
-    return o->view != VIEW_EVENTS || print_view_select_events(o, clock_ms(), &out->view, text);
+    return view_ops_of(o->view)->source != SOURCE_HISTORY ||
+           print_view_select_events(o, clock_ms(), &out->view, text);
 }
 
 int print_view_run(const struct options *options)
@@ -559,21 +565,19 @@ int print_view_run(const struct options *options)
     char why[ONCE_ERROR_BYTES];
     struct command_target parsed;
     struct err_text text;
-    unsigned parts =
-        view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
+    const struct view_ops *ops = view_ops_of(options->view);
+    unsigned parts = ops->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
     if (!parse_target(options, &parsed, &text)) {
         PRINT_ERROR("%s", text.text);
         return 2;
     }
     struct view_target target = parsed.view;
-    struct poll_scope scope = {.everything = !view_is_of_group(target.id), .parts = parts};
-    if (view_is_of_group(target.id) && options->replay == NULL) {
+    struct poll_scope scope = {.everything = ops->object != OBJECT_GROUP, .parts = parts};
+    if (ops->object == OBJECT_GROUP && options->replay == NULL) {
         poll_scope_add_group(&scope, target.group);
     }
-    if (target.id == VIEW_TOPICS || target.id == VIEW_PARTITIONS) {
-        scope.parts |= 1u << MODEL_QUORUM; /* Without a controller, the states are out of date. */
-    }
-    if (target.id == VIEW_BROKERS && options->sample_ms > 0) {
+    scope.parts |= listing_of(target.id)->shell_parts;
+    if (ops->rows == OBJECT_BROKER && options->sample_ms > 0) {
         scope.parts |= 1u << MODEL_OFFSETS; /* For Apache Kafka's estimated traffic. */
     }
     poll_scope_add_view_settings(&scope, &target);
@@ -599,7 +603,7 @@ int print_view_run(const struct options *options)
     struct gaps gaps = listing_gaps_find(m, &target, parts);
     /* A controller endpoint reports only the quorum, not cluster metadata. */
     bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || m->timeline != NULL ||
-                    target.id == VIEW_QUORUM || (parts >> MODEL_CONNECT & 1) != 0;
+                    ops->rows == OBJECT_QUORUM_NODE || (parts >> MODEL_CONNECT & 1) != 0;
     int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
     report_gaps(&gaps);
     model_unref(m);

@@ -6,6 +6,7 @@
 #include "common/base/list.h"
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
+#include "console/app/listing_gaps.h"
 #include "console/app/record_session.h"
 #include "console/cluster/registry_api.h"
 #include "console/cluster/session.h"
@@ -179,7 +180,8 @@ static void reload_from_cache(struct registry_session *s, struct view *v)
     const struct table *t = &v->table;
     while (list_pop(&s->queue) != NULL) {
     }
-    if (v->id == VIEW_SUBJECTS && t->sort_column <= 0) { /* Only new names need a slow load. */
+    if (v->ops->rows == OBJECT_SUBJECT &&
+        t->sort_column <= 0) { /* Only new names need a slow load. */
         const struct rest_response *list = get_cached(&s->reader, "/subjects", NULL);
         uint64_t hash = list != NULL && list->error == ERR_NONE ? list->hash : 0;
         s->needs_load = hash == 0 || hash != s->list_hash;
@@ -208,7 +210,7 @@ static void on_registry_timer(uv_timer_t *timer)
 {
     struct registry_session *s = timer->data;
     struct view *v = ui_view(s->screen->ui);
-    if (v->ops->shows_registry) {
+    if (v->ops->source == SOURCE_REGISTRY) {
         struct err_text before = s->reader.error;
         reload_from_cache(s, v);
         send_queued(s);
@@ -222,7 +224,7 @@ static void on_registry_timer(uv_timer_t *timer)
 void registry_session_update(struct record_session *screen)
 {
     struct view *v = ui_view(screen->ui);
-    if (!v->ops->shows_registry) {
+    if (v->ops->source != SOURCE_REGISTRY) {
         return;
     }
     if (screen->registry == NULL) {
@@ -271,7 +273,7 @@ void registry_session_print(struct view *v, enum output_format format, FILE *to)
     } else if (is_list && (t->row_count > 0 || error[0] == '\0')) {
         table_print(t, to);
     } else {
-        if (v->id != VIEW_SCHEMA_TEXT && v->summary != NULL) {
+        if (!listing_of(v->id)->is_bare_text && v->summary != NULL) {
             fprintf(to, "%s\n", TEXT_SAFE(v->summary));
         }
         FOR_EACH(row, t->rows, t->row_count) {
@@ -300,7 +302,7 @@ int registry_session_run(const struct options *o)
         session_run(&session); /* The loop ends when no request is left. */
     } while (s->reader.is_pending);
     registry_session_print(v, o->format, stdout);
-    const struct registry_check *check = v->id == VIEW_SCHEMA_CHECK ? v->extra : NULL;
+    const struct registry_check *check = v->ops->fields == &registry_check_fields ? v->extra : NULL;
     int status = fflush(stdout) != 0 ? 3 : check != NULL && !check->is_compatible;
     if (s->reader.error.text[0] != '\0') {
         PRINT_ERROR("%s", TEXT_SAFE(s->reader.error.text));

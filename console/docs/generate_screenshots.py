@@ -33,25 +33,28 @@ SECURITY = ['user create analytics', 'user create billing', 'user create shop sc
             'quota set user=analytics fetch=20MB request=50%', 'quota set user=* produce=100MB', 'quota set ip=10.1.4.2 connections=20']
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
-    ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'), ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
+    ('brokers', '2'), ('menu', 'a'),
+    ('topics', 'Escape', '3', 'j'), ('topic-configs', 'd'), ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
     ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', '1', 'End', 'Up', 'Enter'),
-    ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'R', 'Enter'),
+    ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'a', 'republish', 'Enter', 'Enter'),
     ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/:499.', 'Enter'), ('groups', '5'),
     ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
-    ('clients', 'Escape', 'W'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
+    ('clients', 'Escape', ':clients', 'Enter'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
     ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),
-    ('drain-preview', 'broker drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'E'),
+    ('drain-preview', 'broker drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'a', 'evacuate', 'Enter'),
     ('delete-preview', 'Escape', ':topic delete ' + TOPICS[-1], 'Enter'),
-    ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
+    ('users', 'Escape', ':users', 'Enter', 'j'), ('acls', 'Tab'), ('quotas', 'Tab'),
+    ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
-    ('transactions', 'Escape', '2', 'T'), ('transaction', 'Enter'), ('abort-preview', 'A'),
+    ('transactions', 'Escape', ':transactions', 'Enter'), ('transaction', 'Enter'), ('abort-preview', 'x'),
     ('what-if', 'Escape', ':cluster what-if --broker 1,3', 'Enter'),
     ('truncate-preview', 'Escape', ':topic truncate ' + TOPICS[0], 'Enter'), ('features', 'Escape', ':cluster list-features', 'Enter'),
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
-CONNECT = [('connectors', 'l'), ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
-BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7', '7'), ('playback', '1', '[')]
+CONNECT = [('connectors', ':connectors', 'Enter'),
+           ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
+BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24']
 
 
@@ -138,7 +141,8 @@ def capture(tour):
     time.sleep(3)
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)
-    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('healing', 'h'), ('changes', 'H'), ('change', 'Enter')])
+    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('healing', ':healing describe', 'Enter'),
+               ('changes', ':change list', 'Enter'), ('change', 'Enter')])
     cluster.broker(3).kill9()
     cluster.broker(4).kill9()
     tour.press('1')

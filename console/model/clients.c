@@ -316,7 +316,7 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
     LOCAL_ARENA(arena);
     const char *command =
         client_quota_command(&arena, worst->user, worst->client_id, worst->measure);
-    text_add(out->remedy, ": press Q on it");
+    text_add(out->remedy, ": press = on it in Clients");
     if (is_safe_to_paste(command)) {
         text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
     }

@@ -286,13 +286,6 @@ void table_sort_step(struct table *t, int step)
     table_sort_by(t, to);
 }
 
-void table_sort_invert(struct table *t)
-{
-    t->sort_column = MAX(t->sort_column, 0);
-    t->sort_descending = !t->sort_descending;
-    refresh_shown(t);
-}
-
 const struct row *table_selected(const struct table *t)
 {
     return t->selected < t->shown_count ? &t->rows[t->shown[t->selected]] : NULL;
@@ -303,9 +296,6 @@ bool table_move(struct table *t, enum input input, int page)
     size_t step = page > 0 ? (size_t)page : 1;
     size_t last = t->shown_count == 0 ? 0 : t->shown_count - 1;
     size_t to = t->selected;
-    if (input == INPUT_HALF_UP || input == INPUT_HALF_DOWN) {
-        step = (step + 1) / 2;
-    }
     switch ((int)input) {
     case INPUT_UP:
         to = to > 0 ? to - 1 : 0;
@@ -313,12 +303,10 @@ bool table_move(struct table *t, enum input input, int page)
     case INPUT_DOWN:
         to++;
         break;
-    case INPUT_HALF_UP:
     case INPUT_PAGE_UP:
         to = to > step ? to - step : 0;
         t->top = t->top > step ? t->top - step : 0;
         break;
-    case INPUT_HALF_DOWN:
     case INPUT_PAGE_DOWN:
         to += step;
         t->top = t->top + 2 * step < t->shown_count ? t->top + step
@@ -361,8 +349,11 @@ static bool is_marked(const struct table *t, size_t index)
 
 /* Selects a range of rows, like Shift+click: marks every row from the nearest marked row above the
  * cursor to the cursor. If there is none above, uses the nearest one below. */
-static void mark_range(struct table *t)
+void table_mark_range(struct table *t)
 {
+    if (table_selected(t) == NULL) {
+        return;
+    }
     size_t from = t->selected;
     size_t to = t->selected;
     while (from > 0 && !is_marked(t, from)) {
@@ -400,11 +391,6 @@ bool table_mark(struct table *t, enum input input)
         if (row != NULL) {
             row_selection_set(&t->marks, row->id.name, row->id.number, !is_marked(t, t->selected));
             table_move(t, INPUT_DOWN, 1);
-        }
-        return true;
-    case INPUT_MARK_RANGE:
-        if (row != NULL) {
-            mark_range(t);
         }
         return true;
     case INPUT_UNMARK:

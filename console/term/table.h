@@ -92,7 +92,6 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
 /* Sorts by the next (step 1) or previous (step -1) visible column. Quantities sort in descending
  * order. Stepping past the last column restores the load order. */
 void table_sort_step(struct table *t, int step);
-void table_sort_invert(struct table *t);
 /* Sorts by `column`, or in the load order if it is -1. Choosing it again reverses the order. */
 void table_sort_by(struct table *t, int column);
 /* Moves the cursor; `page` is the number of visible rows. Returns false if `input` is not a
@@ -104,6 +103,7 @@ void table_select(struct table *t, size_t index);
 void table_scroll(struct table *t, int direction);
 /* Handles the keys that mark rows or jump to a match. Returns false for any other key. */
 bool table_mark(struct table *t, enum input input);
+void table_mark_range(struct table *t);
 /* Returns the row under the cursor, or NULL if no row is shown. */
 const struct row *table_selected(const struct table *t);
 

@@ -23,7 +23,7 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
         !command_target_parse(&t, call->command, call->words, call->count, why)) {
         return false;
     }
-    bool names_object = call->count > 0 && !call->command->view->shows_registry;
+    bool names_object = call->count > 0 && call->command->view->source != SOURCE_REGISTRY;
     if (m == NULL && names_object) {
         return ERR_FAIL(why, false, "the cluster has not responded yet");
     }

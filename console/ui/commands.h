@@ -7,11 +7,10 @@
 /* Starts admin actions in response to key presses and typed commands. An action applies to the
  * topic, partition, group or broker named in the command. If none is named, it applies to the table
  * rows that the user marked, or else to the row under the cursor. */
-/* Starts the action that is bound to a key, if any. */
-void action_dialog_start(struct ui *ui, enum input input);
-/* Opens the prompt with a command that alters the selected configs. */
-void action_dialog_edit_config(struct ui *ui);
-void action_dialog_edit_rule(struct ui *ui, const struct security_entry *rule);
+/* Returns why the console may not change the cluster now, or NULL. */
+const char *action_dialog_find_obstacle(const struct ui *ui);
+/* Previews a preferred leader election for the object, or for the marked rows. */
+void action_dialog_elect(struct ui *ui, const struct object *o);
 /* Starts the admin action for a command typed at the prompt. If the command omits its partition or
  * group, the selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
@@ -55,6 +54,10 @@ void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
 /* The keys and prompt commands that read, search and produce records. */
 /* Returns false if the key should have its usual effect instead. */
 bool record_commands_handle_key(struct ui *ui, int key);
+/* The table of row actions points at these. */
+const char *record_commands_find_obstacle(const struct object *o);
+void record_commands_cancel(struct ui *ui, const struct object *o);
+void record_commands_switch_format(struct ui *ui, const struct object *o);
 
 /* Resolves TOPIC or TOPIC-PARTITION; a topic with exactly that name takes precedence. Returns false
  * after showing a message if there is neither. */

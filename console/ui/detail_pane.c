@@ -26,14 +26,6 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
     return area;
 }
 
-/* Returns the view that details the selected row. It needs only data that is polled for `v`. */
-static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
-{
-    return (v->id == VIEW_TOPICS || v->id == VIEW_TRANSACTIONS || v->id == VIEW_CLIENTS ||
-            v->id == VIEW_CONNECTORS) &&
-           view_open_row(v, row, to);
-}
-
 /* Returns the rows that the table does not need, or a third of a tall window. */
 static int spare_rows(const struct view *v, struct area body)
 {
@@ -195,61 +187,67 @@ static int draw_details(const struct view *v, const struct row *row, struct scre
     int rows = MAX(body.rows - MAX((int)v->table.row_count, 1) - 2, body.rows / 2);
     int used = row == NULL ? 0 : draw_lines(v, row, s, fitted_rows(body, rows, rows - rows / 3));
     used += draw_lines(v, NULL, s, bottom_rows(body, rows - used));
-    if (v->ops->shows_brokers && rows - used >= MIN_TABLE_ROWS) {
+    if (v->ops->pane == PANE_BROKER_LIST && rows - used >= MIN_TABLE_ROWS) {
         draw_preview(v, &VIEW_TARGET(VIEW_BROKERS), s, body, rows - used);
     }
     return rows;
+}
+
+/* `picked` is the replica under the cursor of the leader picker, or MODEL_NO_BROKER. */
+static int draw_replicas(const struct view *v, const struct model_partition *p, int32_t picked,
+                         struct screen *s, struct area body)
+{
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int wanted = MIN(MAX(p->replica_count, 3) + 2 + boxed, body.rows);
+    if (picked == MODEL_NO_BROKER && body.rows - wanted < MIN_TABLE_ROWS) {
+        return 0;
+    }
+    int rows = MAX(wanted, body.rows - (int)v->table.row_count - 2);
+    replicas_draw(v->model, p, picked, s, fitted_rows(body, rows, wanted), boxed);
+    return rows;
+}
+
+static int draw_row_pane(const struct view *v, const struct row *row, struct screen *s,
+                         struct area body)
+{
+    struct view_target to;
+    int rows = spare_rows(v, body);
+    switch (v->ops->pane) {
+    case PANE_OPENED_VIEW:
+        return view_open_row(v, row, &to) ? draw_preview(v, &to, s, body, rows) : 0;
+    case PANE_FULL_VALUE:
+        return draw_full_value(&v->table, s, body);
+    case PANE_BROKER:
+        return draw_broker(v, row->item, s, body);
+    case PANE_GROUP:
+        return draw_group(v, row->item, s, body);
+    case PANE_RECORD:
+        return draw_record(v, row->item, s, body);
+    case PANE_REPLICAS:
+        return draw_replicas(v, row->item, MODEL_NO_BROKER, s, body);
+    case PANE_ACCESS:
+        if (rows > 0) {
+            security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
+        }
+        return rows;
+    default:
+        return 0;
+    }
 }
 
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
-    const struct model_partition *p = leader_picker_partition(ui);
-    bool picking = p != NULL;
-    struct view_target to;
-    if (!picking && (v->id == VIEW_PARTITION || v->ops->details != NULL) && !ui->hide_details &&
-        !action_panel_is_open(&ui->panel, &ui->action)) {
-        return v->ops->details != NULL ? draw_details(v, row, s, body)
-                                       : partition_draw_details(v, s, body);
+    const struct model_partition *picking = leader_picker_partition(ui);
+    if (picking != NULL) {
+        return draw_replicas(v, picking, ui->picker.broker, s, body);
     }
-    if (!picking &&
-        (row == NULL || ui->hide_details || action_panel_is_open(&ui->panel, &ui->action))) {
+    if (ui->hide_details || ui->menu.open || action_panel_is_open(&ui->panel, &ui->action)) {
         return 0;
     }
-    if ((v->id == VIEW_USERS || v->id == VIEW_ACLS) && row != NULL) {
-        int rows = spare_rows(v, body);
-        if (rows > 0) {
-            security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
-        }
-        return rows;
-    }
-    if (v->id == VIEW_BROKERS && row != NULL) {
-        return draw_broker(v, row->item, s, body);
-    }
-    if (v->id == VIEW_GROUPS && row != NULL) {
-        return draw_group(v, row->item, s, body);
-    }
-    if (v->id == VIEW_MESSAGES && row != NULL) {
-        return draw_record(v, row->item, s, body);
-    }
-
-    if (v->id == VIEW_HELP || v->id == VIEW_CONFIGS || v->id == VIEW_CONNECTOR ||
-        v->id == VIEW_CONNECTOR_OFFSETS) {
-        return draw_full_value(&v->table, s, body);
-    }
-    if (!picking && v->id != VIEW_PARTITIONS) {
-        return preview_target(v, row, &to) ? draw_preview(v, &to, s, body, spare_rows(v, body)) : 0;
-    }
-    p = picking ? p : row->item;
-    bool boxed = body.rows >= VIEW_BOXED_ROWS;
-    int rows = MIN(MAX(p->replica_count, 3) + 2 + boxed, body.rows);
-    if (!picking && body.rows - rows < MIN_TABLE_ROWS) {
-        return 0;
-    }
-    int wanted = rows;
-    rows = MAX(rows, body.rows - (int)v->table.row_count - 2);
-    replicas_draw(v->model, p, picking ? ui->picker.broker : MODEL_NO_BROKER, s,
-                  fitted_rows(body, rows, wanted), boxed);
-    return rows;
+    return v->ops->details != NULL          ? draw_details(v, row, s, body)
+           : v->ops->pane == PANE_PARTITION ? partition_draw_details(v, s, body)
+           : row != NULL                    ? draw_row_pane(v, row, s, body)
+                                            : 0;
 }

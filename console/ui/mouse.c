@@ -1,5 +1,6 @@
 /* Turns mouse events into navigation. No event reaches a dialog as anything but scrolling, so the
  * mouse can neither confirm nor cancel a change. */
+#include "console/ui/menu.h"
 #include "console/ui/ui_internal.h"
 
 enum { DOUBLE_CLICK_MS = 400, PREVIEW_WHEEL_ROWS = 3 };
@@ -11,7 +12,7 @@ static void turn_wheel(struct ui *ui, const struct screen *s, int direction)
         for (int i = 0; i < PREVIEW_WHEEL_ROWS && action_row_count(&ui->action) > 0; i++) {
             ui_key(ui, key, screen_rows(s));
         }
-    } else if (ui->picker.open) {
+    } else if (ui->picker.open || ui->menu.open) {
         ui_key(ui, key, screen_rows(s));
     } else if (!ui->prompt.open && !ui->sort_picker_open) {
         ui_view(ui)->table.selection_lost = false;
@@ -25,7 +26,7 @@ static void click_row(struct ui *ui, const struct screen *s, size_t index)
     if (index >= t->shown_count) {
         return; /* A refresh has removed rows since the last frame. */
     }
-    if (index == t->selected && view_supports_key(ui_view(ui)->ops, INPUT_OPEN)) {
+    if (index == t->selected && menu_key_applies(ui, INPUT_OPEN)) {
         ui->opened_by_click_ms = ui->now_ms;
         ui_key(ui, keys_first(INPUT_OPEN), screen_rows(s));
     } else {
@@ -49,7 +50,13 @@ static void click(struct ui *ui, const struct screen *s, int row, int column)
     ui->message[0] = ui->now_ms < ui->message_expiry_ms ? ui->message[0] : '\0';
     ui->interval_menu_open = false;
     ui->sort_picker_open = false;
+    ui->menu.open = false;
     switch (kind) {
+    case TARGET_ACTION:
+        ui->frame_is_current = false;
+        ui->opened_by_click_ms = ui->now_ms;
+        menu_choose(ui, index);
+        break;
     case TARGET_ROW:
         click_row(ui, s, index);
         break;

@@ -1,6 +1,5 @@
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/group_detail.h"
 #include "console/ui/views/view.h"
 
 void prompt_commands_set_interval(struct ui *ui, const struct command_call *call)
@@ -44,17 +43,6 @@ static void request_mute(struct ui *ui, const char *group, bool mutes)
         mem_free(ui->mute_group);
         ui->mute_group = mem_strdup(group);
         ui->mutes = mutes;
-    }
-}
-
-void command_toggle_mute(struct ui *ui)
-{
-    const struct view *v = ui_view(ui);
-    const struct model_group *g = group_detail_selected(v);
-    if (g == NULL) {
-        UI_INFORM(ui, "select a group in the groups view (5) to mute it");
-    } else {
-        request_mute(ui, g->group, !g->muted);
     }
 }
 
@@ -102,10 +90,29 @@ void prompt_commands_show_urp(struct ui *ui, UNUSED const struct command_call *c
     view_stack_push(ui, &VIEW_TARGET(VIEW_PARTITIONS, .reason = MODEL_REASON_OUT_OF_SYNC));
 }
 
+static void open_what_if_for_selection(struct ui *ui)
+{
+    LOCAL_BYTES(ids);
+    struct object o = object_find(ui_view(ui), OBJECT_BROKER);
+    FOR_EACH(row, o.view->table.rows, o.kind == OBJECT_BROKER ? o.view->table.row_count : 0) {
+        if (object_includes_row(&o, row)) {
+            bytes_printf(&ids, "%s%lld", ids.size == 0 ? "" : ",", (long long)row->id.number);
+        }
+    }
+    if (ids.size == 0) {
+        UI_INFORM(
+            ui,
+            "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
+        return;
+    }
+    bytes_append(&ids, "", 1);
+    view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .nodes = (const char *)ids.data));
+}
+
 void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
 {
     if (rack == NULL && nodes == NULL) {
-        view_stack_open_what_if(ui);
+        open_what_if_for_selection(ui);
     } else {
         view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .rack = rack, .nodes = nodes));
     }
@@ -133,7 +140,7 @@ void prompt_commands_refresh(struct ui *ui, UNUSED const struct command_call *ca
 
 void prompt_commands_help(struct ui *ui, const struct command_call *call)
 {
-    if (ui_view(ui)->id == VIEW_HELP && ui_view(ui)->scope.command != NULL) {
+    if (ui_view(ui)->ops->source == SOURCE_GRAMMAR && ui_view(ui)->scope.command != NULL) {
         view_stack_pop(ui); /* Leave the section, to search all of them. */
     }
     view_stack_open(ui, VIEW_HELP);

@@ -171,10 +171,11 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
     const char *synopsis = call.command->synopsis;
     const char *first = call.count > 0 ? call.words[0] : "";
     if (starts_with(synopsis, "GROUP TO")) {
-        return v->ops->resets && model_find_group(v->model, first) == NULL;
+        return object_find(v, OBJECT_GROUP).name != NULL &&
+               model_find_group(v->model, first) == NULL;
     }
     return starts_with(synopsis, "TOPIC-PARTITION BROKER") &&
-           v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(first, ":-") == NULL;
+           object_find(v, OBJECT_PARTITION).name != NULL && strpbrk(first, ":-") == NULL;
 }
 
 static void complete_argument(const struct ui *ui, struct prompt_choices *choices)

@@ -4,17 +4,17 @@
 
 static const struct message *selected_message(const struct view *v)
 {
-    const struct row *row = table_selected(&v->table);
-    return v->id == VIEW_MESSAGES && row != NULL ? row->item : v->message;
+    const struct row *row = object_find(v, OBJECT_RECORD).row;
+    return row != NULL ? row->item : v->message;
 }
 
 /* Returns the topic of the view or of its selected row, or NULL after showing a message. */
 static const char *require_topic(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    const struct row *row = table_selected(&v->table);
-    if (row != NULL && (v->id == VIEW_TOPICS || v->ops->row_partitions)) {
-        return row->id.name;
+    struct object o = object_selected(v, OBJECT_OF_ROW);
+    if (o.name != NULL && (o.kind == OBJECT_TOPIC || o.kind == OBJECT_PARTITION)) {
+        return o.name;
     }
     if (v->scope.topic == NULL) {
         UI_INFORM(ui, "select a topic first; press 3 for the list of topics");
@@ -37,9 +37,10 @@ bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[AC
     return true;
 }
 
-/* `arguments` is TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
-static void open_messages(struct ui *ui, const char *arguments)
+/* The arguments are TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
+void record_commands_tail(struct ui *ui, const struct command_call *call)
 {
+    const char *arguments = call->text;
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition;
     struct position from;
@@ -64,11 +65,6 @@ static void open_messages(struct ui *ui, const char *arguments)
     }
 }
 
-void record_commands_tail(struct ui *ui, const struct command_call *call)
-{
-    open_messages(ui, call->text);
-}
-
 static void restart_scan(struct view *v)
 {
     record_list_restart(v->records);
@@ -80,7 +76,7 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
 {
     struct view *v = ui_view(ui);
     struct position from;
-    if (v->id != VIEW_MESSAGES) {
+    if (v->records == NULL) {
         UI_INFORM(ui, "the :from command works only in the messages view; press t on a topic");
     } else if (!position_parse_browsing(call->text, ui->now_ms, &from)) {
         UI_WARN(ui, ":from expects %s", POSITION_USAGE);
@@ -175,7 +171,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
 static const struct message *require_record(struct ui *ui)
 {
     const struct message *m = selected_message(ui_view(ui));
-    if (m == NULL || m->is_marker || ui_view(ui)->id == VIEW_DRAFT) {
+    if (m == NULL || m->is_marker || ui_view(ui)->ops->object == OBJECT_DRAFT_RECORD) {
         UI_INFORM(ui, "select a record in the messages view first");
         return NULL;
     }
@@ -204,7 +200,7 @@ static void confirm(struct ui *ui, const char *name)
 {
     const struct view *v = ui_view(ui);
     /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
-    if (v->id != VIEW_DRAFT || v->table.widths[0] == 0) {
+    if (v->ops->object != OBJECT_DRAFT_RECORD || v->table.widths[0] == 0) {
         UI_INFORM(ui, "a record must be previewed before it can be confirmed");
     } else if (ui->protected_name != NULL &&
                (name == NULL || strcmp(name, ui->protected_name) != 0)) {
@@ -222,29 +218,26 @@ void record_commands_confirm(struct ui *ui, const struct command_call *call)
     confirm(ui, call->text);
 }
 
-static void prompt_for_destination(struct ui *ui, bool republishing)
+void record_commands_switch_format(struct ui *ui, UNUSED const struct object *o)
 {
     struct view *v = ui_view(ui);
-    const char *topic = require_topic(ui);
-    const struct message *m = republishing ? require_record(ui) : NULL;
-    if (topic == NULL || (republishing && m == NULL) || !may_produce(ui)) {
-        return;
-    }
-    int32_t partition = m != NULL                ? m->partition
-                        : v->id == VIEW_MESSAGES ? v->scope.partition
-                                                 : ANY_PARTITION;
-    char *line = TEXT_FORMAT("%s %s", republishing ? "republish" : "produce", topic);
-    if (partition != ANY_PARTITION) {
-        size_t separator = strlen(line);
-        text_add(line, "-%d", (int)partition);
-        /* If another topic has this name, a colon removes the ambiguity. */
-        if (ui->model == NULL || model_find_topic(ui->model, strchr(line, ' ') + 1) != NULL) {
-            line[separator] = '\0';
-            text_add(line, ":%d", (int)partition);
-        }
-    }
-    text_add(line, "%s", republishing ? "" : " ");
-    command_open_prompt(ui, line);
+    ui->format = (enum record_format)((ui->format + 1) % RECORD_FORMAT_COUNT);
+    v->format = ui->format;
+    view_reload(v);
+    UI_INFORM(ui, "format %s%s", record_format_name(ui->format),
+              ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record"
+                                               : "");
+}
+
+void record_commands_cancel(UNUSED struct ui *ui, const struct object *o)
+{
+    o->view->records->cancelled = !o->view->records->report.finished;
+}
+
+const char *record_commands_find_obstacle(const struct object *o)
+{
+    const struct message *m = selected_message(o->view);
+    return m == NULL ? "select one record" : m->is_marker ? "it is a transaction marker" : NULL;
 }
 
 void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call *call)
@@ -274,10 +267,6 @@ static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
     struct record_list *list = v->records;
     if (input == INPUT_FILTER) {
         command_open_prompt(ui, "search ");
-    } else if (input == INPUT_REPLAY) {
-        command_open_prompt(ui, TEXT_FORMAT("topic copy %s ", list->query.topic));
-    } else if (input == INPUT_CANCEL) {
-        list->cancelled = !list->report.finished;
     } else if (input == INPUT_REFRESH) {
         restart_scan(v);
     } else if (input == INPUT_NEXT_MATCH && record_list_is_full(list) && !list->report.finished &&
@@ -299,30 +288,12 @@ bool record_commands_handle_key(struct ui *ui, int key)
     struct view *v = ui_view(ui);
     const struct message *selected = selected_message(v);
     enum input input = keys_lookup(key);
-    if (v->id == VIEW_DRAFT && key == 'y') {
+    if (v->ops->object == OBJECT_DRAFT_RECORD && key == 'y') {
         confirm(ui, NULL);
-    } else if (input == INPUT_TAIL && v->id == VIEW_PARTITION) {
-        struct view_target to =
-            VIEW_TARGET(VIEW_MESSAGES, .topic = v->scope.topic, .partition = v->scope.partition,
-                        .from = {POSITION_BEFORE_END, QUERY_TAIL_RECORDS});
-        view_stack_open_target(ui, &to);
-    } else if (input == INPUT_TAIL) {
-        const char *topic = require_topic(ui);
-        if (topic != NULL) {
-            open_messages(ui, topic);
-        }
-    } else if (input == INPUT_PRODUCE || input == INPUT_REPUBLISH) {
-        prompt_for_destination(ui, input == INPUT_REPUBLISH);
-    } else if (input == INPUT_SCHEMA && v->ops->shows_records) {
-        record_commands_show_schema(ui, NULL);
-    } else if (input == INPUT_SCHEMA) {
-        bool has_topic = v->id == VIEW_TOPICS || v->id == VIEW_PARTITION || v->ops->row_partitions;
-        view_stack_push(ui,
-                        &VIEW_TARGET(VIEW_SUBJECTS, .topic = has_topic ? require_topic(ui) : NULL));
     } else if (input == INPUT_COPY && selected != NULL) {
         copy_value(ui, selected);
     } else {
-        return v->id == VIEW_MESSAGES && handle_list_key(ui, v, input);
+        return v->records != NULL && handle_list_key(ui, v, input);
     }
     return true;
 }

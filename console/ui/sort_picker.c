@@ -16,7 +16,7 @@ static void show_sort_order(struct ui *ui)
 static bool check_sortable(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    if (v->id == VIEW_HELP || v->table.column_count < 2) {
+    if (v->ops->source == SOURCE_GRAMMAR || v->table.column_count < 2) {
         UI_INFORM(ui, "this screen cannot be sorted");
         return false;
     }
@@ -48,7 +48,7 @@ void sort_by_title(struct ui *ui, const char *title)
 bool sort_handle_key(struct ui *ui, enum input input)
 {
     struct table *t = &ui_view(ui)->table;
-    if (input < INPUT_SORT || input > INPUT_SORT_INVERT) {
+    if (input < INPUT_SORT || input > INPUT_SORT_BACK) {
         return false;
     }
     if (!check_sortable(ui)) {
@@ -59,11 +59,7 @@ bool sort_handle_key(struct ui *ui, enum input input)
         ui->sort_choice = MAX(t->sort_column, 0);
         return true;
     }
-    if (input == INPUT_SORT_INVERT) {
-        table_sort_invert(t);
-    } else {
-        table_sort_step(t, input == INPUT_SORT_NEXT ? 1 : -1);
-    }
+    table_sort_step(t, input == INPUT_SORT_NEXT ? 1 : -1);
     show_sort_order(ui);
     return true;
 }

@@ -7,6 +7,7 @@
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/term/row_selection.h"
+#include "console/ui/menu.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
 #include "console/ui/views/short_names.h"
@@ -135,7 +136,7 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
 {
     enum { FILTER_CELLS = 24 };
     const struct table *t = &ui_view(ui)->table;
-    if (ui_view(ui)->id != VIEW_OVERVIEW) {
+    if (ui_view(ui)->ops->object != OBJECT_CLUSTER) {
         bool all = t->shown_count == t->row_count;
         text_add(add_item(list, all ? STYLE_DIM : STYLE_NORMAL, all ? ROW_COUNT : ESSENTIAL),
                  "%s of %s rows", TEXT_COUNT(t->shown_count), TEXT_COUNT(t->row_count));
@@ -167,7 +168,7 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
 /* Names the worst problem, or only counts the problems if the overview lists them. */
 static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
 {
-    if (ui->worst_cause[0] != '\0' && ui_view(ui)->id != VIEW_OVERVIEW) {
+    if (ui->worst_cause[0] != '\0' && ui_view(ui)->ops->object != OBJECT_CLUSTER) {
         text_add(out, "%s", ui->worst_cause);
         if (ui->problem_count > 1) {
             text_add(out, " (+%d more)", ui->problem_count - 1);
@@ -247,7 +248,7 @@ static const char *empty_table_text(const struct view *v)
         return "(hidden by ACLs)";
     }
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
-        !(v->id == VIEW_HEALING && v->model->parts[MODEL_HEALING].is_unsupported) &&
+        !(v->ops->rows_from == MODEL_HEALING && v->model->parts[MODEL_HEALING].is_unsupported) &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
         const struct model_part *part = &v->model->parts[v->ops->rows_from];
         return part->error == NULL    ? "(not loaded yet)"
@@ -296,48 +297,12 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     }
 }
 
-static int hint_cells(const struct key_binding *b)
-{
-    char name[16];
-    return text_cells(keys_name(b->keys[0], name)) + 1 + text_cells(b->label) + 2;
-}
-
-/* Few groups have configs, so that hint must not displace the filter's in a view of groups. */
-static int hint_position(const struct view *v, const struct key_binding *b)
-{
-    bool is_rare = b->input == INPUT_DESCRIBE && view_supports_key(v->ops, INPUT_MEMBERS);
-    return is_rare ? KEYS_HINT_ALWAYS - 1 : b->hint;
-}
-
-static bool precedes(const struct view *v, const struct key_binding *a, const struct key_binding *b)
-{
-    int order = hint_position(v, a) - hint_position(v, b);
-    return order < 0 || (order == 0 && a < b);
-}
-
-/* Returns the view's hint that follows `after`, or its first hint if `after` is NULL. */
-static const struct key_binding *next_hint(const struct view *v, const struct key_binding *after)
-{
-    int count = 0;
-    const struct key_binding *table = keys_table(&count);
-    const struct key_binding *next = NULL;
-    for (const struct key_binding *b = table; b < table + count; b++) {
-        if (b->hint > 0 && view_supports_key(v->ops, b->input) &&
-            (b->input != INPUT_TRANSACTIONS || view_blocking_transaction(v) != NULL) &&
-            (b->input != INPUT_VIEW_7 || view_select_events(v, &(struct view_target){0})) &&
-            (after == NULL || precedes(v, after, b)) && (next == NULL || precedes(v, b, next))) {
-            next = b;
-        }
-    }
-    return next;
-}
-
 struct hint {
     const char *key; /* NULL terminates a list of hints. */
     const char *label;
 };
 
-/* Returns the keyboard hints for the bottom bar while a menu, a prompt or playback is active.
+/* Returns the keyboard hints for the bottom bar while a menu, a prompt or a draft is open.
  * Returns NULL otherwise, in which case the current view's own hints are shown. */
 static const struct hint *special_hints(const struct ui *ui)
 {
@@ -350,31 +315,8 @@ static const struct hint *special_hints(const struct ui *ui)
         {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
     static const struct hint sort[] = {
         {"Up Down", "select"}, {"Enter", "sort"}, {"Esc", "cancel"}, {0}};
-    /* During playback, actions are disabled and Esc returns to live data. */
-    static const struct hint past[] = {{"Enter", "open"},
-                                       {"Esc", "go live"},
-                                       {"[ ]", "step"},
-                                       {"{ }", "minute"},
-                                       {"?", "help"},
-                                       {"q", "quit"},
-                                       {0}};
-    static const struct hint replayed[] = {{"Enter", "open"},
-                                           {"Esc", "back"},
-                                           {"[ ]", "step"},
-                                           {"{ }", "minute"},
-                                           {"?", "help"},
-                                           {"q", "quit"},
-                                           {0}};
-    static const struct hint records[] = {{"Enter", "open"}, {"/", "search"},    {"a", "seek"},
-                                          {"p", "produce"},  {"R", "republish"}, {"P", "replay"},
-                                          {"?", "help"},     {"q", "quit"},      {0}};
-    static const struct hint security[] = {
-        {"Enter", "ACLs"},    {"Ctrl+K", "block"}, {"+", "add"},
-        {"Ctrl+D", "delete"}, {"u", "next list"},  {"/", "filter"},
-        {"?", "help"},        {"q", "quit"},       {0}};
-    static const struct hint policies[] = {
-        {"Enter", "edit"}, {"+", "add"},  {"Ctrl+D", "delete"}, {"u", "next list"},
-        {"/", "filter"},   {"?", "help"}, {"q", "quit"},        {0}};
+    static const struct hint menu[] = {
+        {"Up Down", "select"}, {"Enter", "choose"}, {"Esc", "cancel"}, {0}};
     static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
@@ -388,46 +330,67 @@ static const struct hint *special_hints(const struct ui *ui)
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
     }
-    if (ui->recorded == NULL && ui_view(ui)->id == VIEW_POLICIES) {
-        return policies;
-    }
-    if (ui->recorded == NULL && security_is_view(ui_view(ui)->id)) {
-        /* Skip the leading hints that do not apply to this list. */
-        return security + (ui_view(ui)->id == VIEW_USERS ? 0 : ui_view(ui)->ops->deletes ? 2 : 4);
-    }
-    if (ui->recorded == NULL) {
-        return ui_view(ui)->id == VIEW_MESSAGES ? records
-               : ui_view(ui)->id == VIEW_DRAFT  ? draft
-                                                : NULL;
-    }
-    return ui->model == NULL ? replayed : past;
+    return ui->menu.open ? menu : ui_view(ui)->ops->object == OBJECT_DRAFT_RECORD ? draft : NULL;
 }
 
-/* Draws as many key hints as fit. Help and quit are always included. */
+/* Draws a hint, or only measures it if `s` is NULL. Returns the column of the next. */
+static int draw_hint(struct screen *s, int row, int at, struct hint h)
+{
+    if (s != NULL) {
+        screen_put(s, row, screen_put(s, row, at, STYLE_KEY, h.key) + 1, STYLE_NORMAL, h.label);
+    }
+    return at + text_cells(h.key) + 1 + text_cells(h.label) + 2;
+}
+
+/* Draws the hints of the keys that apply, from position `first` to `last`, while they fit. */
+static int draw_key_hints(const struct ui *ui, struct screen *s, struct area area, int first,
+                          int last)
+{
+    int count = 0;
+    int at = area.column;
+    const struct key_binding *table = keys_table(&count);
+    for (int position = first; position <= last; position++) {
+        FOR_EACH(b, table, count) {
+            if (b->hint != position || !menu_key_applies(ui, b->input)) {
+                continue;
+            }
+            struct hint h = {keys_name(b->keys[0], TEXT_BUFFER), b->label};
+            if (draw_hint(NULL, 0, at, h) > area.column + area.columns) {
+                return at;
+            }
+            at = draw_hint(s, area.row, at, h);
+        }
+    }
+    return at;
+}
+
+/* Draws as many key hints as fit. Those from KEYS_HINT_ALWAYS on are always included. */
 static void draw_hints(const struct ui *ui, struct screen *s, int row)
 {
     const struct hint *special = special_hints(ui);
-    int at = 0;
+    struct area area = {row, 0, 1, screen_columns(s) + 2};
     for (const struct hint *h = special; h != NULL && h->key != NULL; h++) {
-        at = screen_put(s, row, at, STYLE_KEY, h->key);
-        at = screen_put(s, row, at + 1, STYLE_NORMAL, h->label) + 2;
+        area.column = draw_hint(s, row, area.column, *h);
     }
     if (special != NULL) {
         return;
     }
-    const struct view *v = ui_view(ui);
-    int available = screen_columns(s) + 2;
-    for (const struct key_binding *b = next_hint(v, NULL); b != NULL; b = next_hint(v, b)) {
-        available -= b->hint >= KEYS_HINT_ALWAYS ? hint_cells(b) : 0;
-    }
-    for (const struct key_binding *b = next_hint(v, NULL); b != NULL; b = next_hint(v, b)) {
-        if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > available) {
-            available = 0;
-            continue;
+    int reserved = draw_key_hints(ui, NULL, area, KEYS_HINT_ALWAYS, KEYS_HINT_ALWAYS + 1);
+    area.columns -= reserved;
+    const struct hint playback[] = {{"Esc", ui->model == NULL ? "back" : "go live"},
+                                    {"[ ]", "step"},
+                                    {"{ }", "minute"},
+                                    {"Enter", "open"}};
+    FOR_EACH(h, playback, ui->recorded != NULL ? ARRAY_LENGTH(playback) : 0) {
+        if (draw_hint(NULL, row, area.column, *h) <= area.columns) {
+            area.column = draw_hint(s, row, area.column, *h);
         }
-        at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], TEXT_BUFFER));
-        at = screen_put(s, row, at + 1, STYLE_NORMAL, b->label) + 2;
     }
+    if (ui->recorded == NULL) {
+        area.column = draw_key_hints(ui, s, area, 1, KEYS_HINT_ALWAYS - 1);
+    }
+    area.columns = reserved;
+    draw_key_hints(ui, s, area, KEYS_HINT_ALWAYS, KEYS_HINT_ALWAYS + 1);
 }
 
 static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bottom)
@@ -476,9 +439,11 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
     }
     /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
      * group, a topic's name may fill a line. */
-    int most = v->ops->shows_records || v->ops->shows_registry || security_is_view(v->id) ? bottom
-               : view_is_of_group(v->id)                                                  ? 7
-                                                                                          : 2;
+    int most = v->ops->source == SOURCE_RECORDS || v->ops->source == SOURCE_REGISTRY ||
+                       security_is_view(v->id)
+                   ? bottom
+               : v->ops->object == OBJECT_GROUP ? 7
+                                                : 2;
     struct view_head head = view_head_of(v);
     for (const struct cell *line = head.lines; top < bottom && line < head.lines + head.count;
          line++) {
@@ -507,6 +472,9 @@ static int draw_footer(struct ui *ui, struct screen *s, int top)
     }
     if (ui->sort_picker_open) {
         return sort_picker_draw(ui, s, row);
+    }
+    if (ui->menu.open) {
+        return menu_draw(ui, s, top, row);
     }
     draw_message(ui, s, row);
     return row;

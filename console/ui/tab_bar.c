@@ -1,29 +1,31 @@
 /* The tab bar, which names the top-level screens and their keys. */
 
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/security.h"
-#include "console/model/transactions.h"
 
-/* To add a screen, add a row here and bind its input to any free key in key_bindings.c. */
 static const struct tab {
     const char *label;
     enum input input;
     enum view_id view;
+    const char *short_label; /* Replaces `label` if that makes the tabs fit. May be NULL. */
+    enum view_id last_list;  /* If set, Tab first steps through the views from `view` to this. */
 } tabs[] = {
-    {"Overview", INPUT_VIEW_1, VIEW_OVERVIEW},
-    {"Brokers", INPUT_VIEW_2, VIEW_BROKERS},
-    {"Topics", INPUT_VIEW_3, VIEW_TOPICS},
-    {"Partitions", INPUT_VIEW_4, VIEW_PARTITIONS},
-    {"Groups", INPUT_VIEW_5, VIEW_GROUPS},
-    {"Quorum", INPUT_VIEW_6, VIEW_QUORUM},
-    {"Events", INPUT_VIEW_7, VIEW_EVENTS},
-    {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
-    {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},
-    {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
-    {"Clients", INPUT_CLIENTS, VIEW_CLIENTS},
-    {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
-    {"Security", INPUT_SECURITY, VIEW_USERS},
-    {"Connect", INPUT_CONNECTORS, VIEW_CONNECTORS}, /* Must be last; see count_tabs(). */
+    {"Overview", INPUT_VIEW_1, .view = VIEW_OVERVIEW},
+    {"Brokers", INPUT_VIEW_2, .view = VIEW_BROKERS},
+    {"Topics", INPUT_VIEW_3, .view = VIEW_TOPICS},
+    {"Partitions", INPUT_VIEW_4, .view = VIEW_PARTITIONS, .short_label = "Parts"},
+    {"Groups", INPUT_VIEW_5, .view = VIEW_GROUPS},
+    {"Quorum", INPUT_VIEW_6, .view = VIEW_QUORUM},
+    {"Events", INPUT_VIEW_7, .view = VIEW_EVENTS},
+    {"Reassignments", INPUT_VIEW_8, .view = VIEW_REASSIGNMENTS, .short_label = "Moves"},
+    {"Configs", INPUT_VIEW_9, .view = VIEW_CONFIGS},
+    {"Log dirs", INPUT_VIEW_0, .view = VIEW_LOG_DIRS, .short_label = "Dirs"},
+    {"Clients", INPUT_NONE, .view = VIEW_CLIENTS},
+    {"Transactions", INPUT_NONE, .view = VIEW_TRANSACTIONS, .short_label = "Txns"},
+    {"Healing", INPUT_NONE, .view = VIEW_HEALING},
+    {"Backups", INPUT_NONE, .view = VIEW_BACKUPS},
+    {"Security", INPUT_NONE, .view = VIEW_USERS, .last_list = VIEW_CERTIFICATES},
+    {"Changes", INPUT_NONE, .view = VIEW_CHANGES},
+    {"Connect", INPUT_NONE, .view = VIEW_CONNECTORS}, /* Must be last; see count_tabs(). */
 };
 enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
 
@@ -31,21 +33,9 @@ enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
 static int active_tab(const struct ui *ui)
 {
     for (int depth = ui->depth - 1; depth >= 0; depth--) {
-        enum view_id id = ui->stack[depth]->id;
-        id = security_is_view(id)                          ? VIEW_USERS
-             : id == VIEW_CLIENT_FAILURES                  ? VIEW_CLIENTS
-             : view_ops_of(id)->rows_from == MODEL_CONNECT ? VIEW_CONNECTORS
-                                                           : id;
+        const struct view *v = ui->stack[depth];
         for (int i = 0; i < TAB_COUNT; i++) {
-            if (tabs[i].view == (view_is_of_group(id)     ? VIEW_GROUPS
-                                 : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
-                                 : id == VIEW_WHAT_IF     ? VIEW_BROKERS
-                                 : id == VIEW_LINKS       ? VIEW_BROKERS
-                                 : id == VIEW_HEALING     ? VIEW_REASSIGNMENTS
-                                 : id == VIEW_BACKUPS     ? VIEW_TOPICS
-                                 : id == VIEW_SET_ASIDE   ? VIEW_LOG_DIRS
-                                 : id == VIEW_DAMAGE      ? VIEW_LOG_DIRS
-                                                          : id)) {
+            if (tabs[i].view == (v->ops->tab != 0 ? v->ops->tab : v->id)) {
                 return i;
             }
         }
@@ -62,44 +52,27 @@ static int count_tabs(const struct ui *ui)
 
 bool tab_bar_handle_key(struct ui *ui, enum input input)
 {
-    const struct model_transaction *blocking =
-        input == INPUT_TRANSACTIONS ? view_blocking_transaction(ui_view(ui)) : NULL;
-    if (blocking != NULL) {
-        view_stack_push(ui, &VIEW_TARGET(VIEW_TRANSACTION, .transaction = blocking->name));
-        return true;
-    }
-    struct view_target events;
-    if (input == INPUT_VIEW_7 && view_select_events(ui_view(ui), &events)) {
-        view_stack_push(ui, &events);
-        return true;
-    }
+    int active = active_tab(ui);
     enum view_id current = ui_view(ui)->id;
-    if ((input == INPUT_SECURITY || input == INPUT_NEXT_TAB) && current >= VIEW_USERS &&
-        current < VIEW_CERTIFICATES) {
+    if (input == INPUT_NEXT_TAB && current >= tabs[active].view &&
+        current < tabs[active].last_list) {
         view_stack_open(ui, current + 1);
         return true;
     }
+    int to = FIND_INDEX(i, TAB_COUNT, input != INPUT_NONE && tabs[i].input == input);
     if (input == INPUT_NEXT_TAB || input == INPUT_PREVIOUS_TAB) {
-        int step = input == INPUT_NEXT_TAB ? 1 : count_tabs(ui) - 1;
-        input = tabs[(active_tab(ui) + step) % count_tabs(ui)].input;
+        to = (active + (input == INPUT_NEXT_TAB ? 1 : count_tabs(ui) - 1)) % count_tabs(ui);
     }
-    for (int i = 0; i < TAB_COUNT; i++) {
-        if (tabs[i].input == input) {
-            view_stack_open(ui, tabs[i].view);
-            return true;
-        }
+    if (to >= 0) {
+        view_stack_open(ui, tabs[to].view);
     }
-    return false;
+    return to >= 0;
 }
 
-/* The labels that replace long ones if that makes the tabs fit. */
-static const char *short_label(const struct tab *tab)
+/* Returns the width of a tab with its key, if it has one, and the space after it. */
+static int tab_cells(const struct tab *tab)
 {
-    return tab->view == VIEW_PARTITIONS      ? "Parts"
-           : tab->view == VIEW_REASSIGNMENTS ? "Moves"
-           : tab->view == VIEW_LOG_DIRS      ? "Dirs"
-           : tab->view == VIEW_TRANSACTIONS  ? "Txns"
-                                             : tab->label;
+    return (tab->input != INPUT_NONE) + text_cells(tab->label) + 2;
 }
 
 /* The tabs [first, end), with one space between them, leave `spare_cells` unused. */
@@ -113,15 +86,15 @@ struct page {
 /* Shows all tabs if short labels make them fit, and otherwise the page that has the active one. */
 static struct page lay_out(int columns, int active, int count)
 {
-    enum { KEY_CELLS = 3, BEFORE_CELLS = 2, AFTER_CELLS = 7 };
+    enum { BEFORE_CELLS = 2, AFTER_CELLS = 7 };
     struct page p = {.end = count, .spare_cells = columns - 1};
     for (int i = 0; i < count; i++) {
         p.labels[i] = tabs[i].label;
-        p.spare_cells -= text_cells(p.labels[i]) + KEY_CELLS;
+        p.spare_cells -= tab_cells(&tabs[i]);
     }
     struct page all = p;
     for (int i = count - 1; i >= 0 && all.spare_cells < 0; i--) {
-        all.labels[i] = short_label(&tabs[i]);
+        all.labels[i] = text_or(tabs[i].short_label, tabs[i].label);
         all.spare_cells += text_cells(p.labels[i]) - text_cells(all.labels[i]);
     }
     if (all.spare_cells >= 0) {
@@ -130,7 +103,7 @@ static struct page lay_out(int columns, int active, int count)
     p.spare_cells = 0;
     int used = 1;
     for (p.end = 0; p.end < count; p.end++) {
-        int cells = text_cells(p.labels[p.end]) + KEY_CELLS;
+        int cells = tab_cells(&tabs[p.end]);
         if (used + cells + (p.end + 1 < count ? AFTER_CELLS : 0) > columns) {
             if (p.end > active) {
                 break;
@@ -152,16 +125,17 @@ static int draw_link(struct screen *s, int row, int at, const char *text, int ta
 
 void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
 {
-    enum view_id id = ui_view(ui)->id;
-    int active = id == VIEW_HELP || id == VIEW_CONTEXTS || ui_view(ui)->ops->shows_changes
-                     ? -1
-                     : active_tab(ui);
+    enum view_source source = ui_view(ui)->ops->source;
+    int active = source == SOURCE_GRAMMAR || source == SOURCE_CONTEXTS ? -1 : active_tab(ui);
     struct page p = lay_out(screen_columns(s), active, count_tabs(ui));
     int gap = 1 + MIN(p.spare_cells / count_tabs(ui), 2);
     int at = p.first == 0 ? 1 : draw_link(s, row, 1, "<", p.first - 1) + 1;
     for (int i = p.first; i < p.end; i++, at += gap) {
-        int start = at;
-        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), TEXT_BUFFER));
+        int start = at + (tabs[i].input == INPUT_NONE);
+        if (tabs[i].input != INPUT_NONE) {
+            at = screen_put(s, row, at, STYLE_KEY,
+                            keys_name(keys_first(tabs[i].input), TEXT_BUFFER));
+        }
         at = screen_put(s, row, at + 1, STYLE_NORMAL, p.labels[i]);
         if (i == active) {
             screen_restyle(s, row, start - 1, at - start + 2, STYLE_SELECTED);
@@ -169,6 +143,6 @@ void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
         screen_add_target(s, (struct area){row, start, 1, at - start}, TARGET_VIEW, tabs[i].view);
     }
     if (p.end < count_tabs(ui)) {
-        draw_link(s, row, at + 1, "more >", p.end);
+        draw_link(s, row, at + 1, "Tab >", p.end);
     }
 }

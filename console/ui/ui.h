@@ -16,6 +16,7 @@ enum {
     UI_MAX_DEPTH = 32,
     /* Copied text is sent to the terminal in base64, and xterm accepts only about 100 kB. */
     UI_MAX_COPY_BYTES = 48 << 10,
+    UI_RESULT_DISPLAY_MS = 5000,
     UI_MIN_ROWS = 15,
     UI_MIN_COLUMNS = 60,
     UI_MIN_INTERVAL_MS = 500,
@@ -28,6 +29,14 @@ struct leader_picker {
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition;
     int32_t broker; /* The replica under the cursor. */
+};
+
+struct menu {
+    bool open;
+    char filter[32];                   /* Padded with zero bytes. */
+    const struct row_action *selected; /* NULL if no entry passes the filter. */
+    int top;                           /* The first entry, and their number, in the last frame. */
+    int page_rows;
 };
 
 /* The user's preferences, which outlast a switch to another cluster. */
@@ -65,6 +74,7 @@ struct ui {
     int sort_choice; /* The sort picker's cursor: a column, or column_count for the default order.
                       */
     struct prompt prompt;
+    struct menu menu;
     struct leader_picker picker;
     struct action action;
     struct action_panel panel;

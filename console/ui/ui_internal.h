@@ -10,12 +10,6 @@ void view_stack_push(struct ui *ui, const struct view_target *to);
 void view_stack_open(struct ui *ui, enum view_id id);
 /* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
-/* Opens the what-if view for the marked brokers, or else for the selected one. */
-void view_stack_open_what_if(struct ui *ui);
-/* Opens the configs of the selected topic, group or broker. */
-void view_stack_describe(struct ui *ui);
-/* Opens the members of the selected group, or replaces a view of one group with the next. */
-void view_stack_step_group(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);
 /* Handles Esc by doing the first of these that applies: return from recorded history to live data,
@@ -39,8 +33,6 @@ const char *command_quote(struct arena *arena, const char *word);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);
-/* Mutes the open or selected group, or unmutes it if it is muted. */
-void command_toggle_mute(struct ui *ui);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
 void command_complete(const void *ctx, struct prompt_choices *choices);
 /* Draws the open prompt on `row` and its help above. Returns the first row used. */

@@ -1,10 +1,6 @@
-#include "console/model/group_type.h"
-#include "console/model/security.h"
 #include "console/term/column.h"
-#include "console/term/row_selection.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/group_detail.h"
 #include "console/ui/views/view.h"
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
@@ -57,8 +53,9 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     }
     struct view *v = kept ? screen_for(ui, to) : view_new(to);
     v->hide_internal = ui->hide_internal;
-    v->opened_from = ui_view(ui)->id == VIEW_HELP ? ui_view(ui)->opened_from : ui_view(ui)->ops;
+    memcpy(v->is_key_dimmed, ui_view(ui)->is_key_dimmed, sizeof v->is_key_dimmed);
     v->format = ui->format;
+    v->is_on_screen = true;
     v->contexts = ui->contexts;
     v->grammar = ui->grammar;
     /* Release the previous view's cluster data only after view_new() has copied the strings in
@@ -89,7 +86,7 @@ void view_stack_pop(struct ui *ui)
 
 void view_stack_open_target(struct ui *ui, const struct view_target *to)
 {
-    if (to->id == VIEW_MESSAGES && ui->recorded != NULL) {
+    if (view_ops_of(to->id)->source == SOURCE_RECORDS && ui->recorded != NULL) {
         UI_INFORM(ui, "recordings do not contain messages; press Esc to return to live data");
     } else {
         view_stack_push(ui, to);
@@ -101,88 +98,11 @@ void view_stack_open_selected(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
     struct view_target to;
-    if (v->id == VIEW_POLICIES && row != NULL) {
-        action_dialog_edit_rule(ui, row->item);
-        return;
-    }
-    if (v->id == VIEW_CONFIGS) {
-        action_dialog_edit_config(ui);
-        return;
-    }
-    /* Enter in the cluster list switches clusters: quit this session, and main() starts a new one
-     * for the cluster named in switch_to. */
-    if (v->id == VIEW_CONTEXTS && row != NULL) {
-        snprintf(ui->switch_to, sizeof ui->switch_to, "%s", row->id.name);
-        action_dialog_quit(ui);
-        return;
-    }
     if (row == NULL || !view_open_row(v, row, &to)) {
-        UI_INFORM(ui, "this row has no details to open");
+        UI_INFORM(ui, "this row has no details to open; press a for the actions");
         return;
     }
     view_stack_open_target(ui, &to);
-}
-
-void view_stack_open_what_if(struct ui *ui)
-{
-    const struct table *t = &ui_view(ui)->table;
-    const struct row *selected = table_selected(t);
-    LOCAL_BYTES(ids);
-    if (!view_supports_key(ui_view(ui)->ops, INPUT_WHAT_IF) || selected == NULL) {
-        UI_INFORM(
-            ui,
-            "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
-        return;
-    }
-    FOR_EACH(row, t->rows, t->row_count) {
-        if (row_selection_count(&t->marks) == 0
-                ? row == selected
-                : row_selection_has(&t->marks, row->id.name, row->id.number)) {
-            bytes_printf(&ids, "%s%lld", ids.size == 0 ? "" : ",", (long long)row->id.number);
-        }
-    }
-    bytes_append(&ids, "", 1);
-    view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .nodes = (const char *)ids.data));
-}
-
-void view_stack_describe(struct ui *ui)
-{
-    const struct view *v = ui_view(ui);
-    const struct row *row = table_selected(&v->table);
-    struct view_target to = VIEW_TARGET(VIEW_CONFIGS);
-    const struct model_group *g = group_detail_selected(v);
-    if (g != NULL) {
-        to.group = g->group;
-    } else if (!v->ops->has_settings || row == NULL || v->scope.group != NULL) {
-        UI_INFORM(ui,
-                  "select a topic, group or broker to see its configs, or press 9 for all brokers");
-        return;
-    } else if (row->id.name[0] == '\0') {
-        to.broker = (int32_t)row->id.number;
-    } else {
-        to.topic = row->id.name;
-    }
-    view_stack_push(ui, &to);
-}
-
-void view_stack_step_group(struct ui *ui)
-{
-    struct view *v = ui_view(ui);
-    const struct model_group *g = group_detail_selected(v);
-    if (g == NULL) {
-        UI_INFORM(ui, "select a group in the groups view (5) to see its members");
-        return;
-    }
-    enum view_id last = group_type_of(g)->has_topology ? VIEW_GROUP_TOPOLOGY : VIEW_GROUP_MEMBERS;
-    enum view_id next = v->id == VIEW_GROUPS ? VIEW_GROUP_MEMBERS
-                        : v->id >= last      ? VIEW_GROUP
-                                             : v->id + 1;
-    view_stack_push(ui, &VIEW_TARGET(next, .group = g->group));
-    if (view_is_of_group(v->id)) {
-        ui->depth--;
-        ui->stack[ui->depth - 1] = ui->stack[ui->depth];
-        close_view(ui, v);
-    }
 }
 
 void view_stack_back(struct ui *ui)
@@ -211,11 +131,11 @@ void view_stack_toggle_internal(struct ui *ui)
 
 void view_stack_toggle_help(struct ui *ui)
 {
-    if (ui_view(ui)->id != VIEW_HELP) {
+    if (ui_view(ui)->ops->source != SOURCE_GRAMMAR) {
         view_stack_open(ui, VIEW_HELP);
         return;
     }
-    while (ui->depth > 1 && ui_view(ui)->id == VIEW_HELP) {
+    while (ui->depth > 1 && ui_view(ui)->ops->source == SOURCE_GRAMMAR) {
         view_stack_pop(ui);
     }
 }

@@ -316,7 +316,7 @@ class Prompt(AdminTest):
                    ([':', """group reset 'the "shop'"'s"'" readers' 1 "quoted\"""", 'Enter'], 'offset none -> 1'),
                    (['y'], 'Reset: 1 offset'), (['Enter', '5'], 'the "shop.s" readers +Empty'))
         self.assertEqual(self.committed(group, 'quoted', 1), [1])
-        self.press((['C-d'], ':group delete'), (['Enter'], 'Delete group ' + group))
+        self.press((['C-d'], 'Delete group ' + group))
 
     def test_listings(self):
         self.terminal.expect('broker 1')

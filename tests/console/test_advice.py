@@ -84,7 +84,7 @@ class Advice(IncidentTest):
         self.change('cluster', 'throttle', '10KB')
         self.open_terminal('--standard-apis')
         self.terminal.expect('it is drained')
-        self.terminal.keys('2', 'G', 'O')
+        self.terminal.keys('2', 'G', 'a', 'drain', 'Enter')
         self.terminal.expect('current throttle')
         self.terminal.keys('End')
         self.terminal.expect('y: start')

@@ -56,15 +56,15 @@ class Clients(unittest.TestCase):
         terminal.expect('Replicas of orders-0')
         if SOFTWARE.is_kafka:
             terminal.expect(r'writer +producer \d+')
-            terminal.keys('W')
+            terminal.keys(':clients', 'Enter')
             terminal.expect('members of consumer groups')
             terminal.expect('billing-1')
-            terminal.keys('Q')
+            terminal.keys('=')
             terminal.expect('quota set client=billing-1 fetch=')
             return
         terminal.expect(r'writer +price crawler +ANONYMOUS +127\.0\.0\.1 ')
         self.check_list()
-        terminal.keys('g', 'Q')
+        terminal.keys('g', '=')
         terminal.expect('quota set user=ANONYMOUS client=price%20crawler produce=')
         terminal.keys('100', 'Enter')
         terminal.expect('y: apply')
@@ -73,7 +73,7 @@ class Clients(unittest.TestCase):
         terminal.expect_gone('y: apply|Applying')
         terminal.keys('Escape')
         terminal.expect_gone('Done')
-        terminal.keys('W')
+        terminal.keys(':clients', 'Enter')
         terminal.expect(r'price crawler .* throttled', 60)
 
     def check_list(self):

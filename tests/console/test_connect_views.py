@@ -113,7 +113,7 @@ class Connect(unittest.TestCase):
     def test_replaced_secret_stays_hidden(self):
         self.connect.fail('archive', trace=LEAK)
         terminal = self.open_console()
-        terminal.keys('l')
+        terminal.keys(':connectors', 'Enter')
         terminal.expect('archive +sink')
         terminal.keys('Enter')
         terminal.expect('config +api.token')
@@ -185,7 +185,7 @@ connect.west.bearer.auth.token = hunter
 
     def test_interactive_console_and_redacted_recording(self):
         terminal = self.open_console('--redact')
-        terminal.keys('l')
+        terminal.keys(':connectors', 'Enter')
         terminal.expect(r'archive +sink +RUNNING +1/1 +15')
         self.connect.fail('archive')
         for keys, shown in (([], 'archive +sink +FAILED +0/1'), (['7'], 'connector archive +RUNNING -> 1 task FAILED'),
@@ -194,13 +194,13 @@ connect.west.bearer.auth.token = hunter
             terminal.keys(*keys)
             terminal.expect(shown)
         self.connect.html = 502
-        terminal.keys('l')
+        terminal.keys(':connectors', 'Enter')
         terminal.expect('HTTP 502')
         terminal.expect('archive +sink +FAILED')
         # Events come from periodic samples, which can miss a short outage.
         terminal.keys('7')
         terminal.expect('connect default +unavailable')
-        terminal.keys('l')
+        terminal.keys(':connectors', 'Enter')
         terminal.expect('archive +sink +FAILED')
         self.connect.html = None
         terminal.expect_gone('HTTP 502')

@@ -319,7 +319,8 @@ class Actions(unittest.TestCase):
         connector = self.sink('PAUSED')
         terminal = Terminal('no_proxy=127.0.0.1 %s -b %s --connect-url %s' % (BARNABAS, broker.address, self.url))
         self.addCleanup(terminal.close)
-        for keys, pattern in (([], 'help'), (['l'], 'PAUSED'), (['C-x'], 'y: apply'), (['y'], 'Done: Stop'), (['Enter'], 'sink +STOPPED'),
+        for keys, pattern in (([], 'help'), ([':connectors', 'Enter'], 'PAUSED'), (['a', 'stop', 'Enter'], 'y: apply'),
+                              (['y'], 'Done: Stop'), (['Enter'], 'sink +STOPPED'),
                               (['Enter'], 'topics=t'), (['G', '='], ':connector alter-config a topics=t'),
                               (['2 connection.password=SECRET x=1'], r'password=\*+ x=1'), (['Enter'], 'y: apply'),
                               (['y'], 'Done: Alter'), (['Enter', ':', 'Up', 'zz'], '^:zz')):

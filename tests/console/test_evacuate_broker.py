@@ -171,7 +171,7 @@ class Maintenance(unittest.TestCase):
         terminal.expect('barnabas overview')
         terminal.keys('2')
         terminal.expect(r'^ *1 +(\S+ +)?up ')
-        terminal.keys('g', 'E')
+        terminal.keys('g', 'a', 'evacuate', 'Enter')
         terminal.expect('^Evacuate the leaders of broker 1$')
         self.confirm(terminal, '^y: evacuate')
         terminal.expect('^done +50 of 60')
@@ -192,7 +192,7 @@ class Maintenance(unittest.TestCase):
         terminal.keys('Enter')
         terminal.keys('2')
         terminal.expect(r'^ *1 +(\S+ +)?evacuated +none +0 ')
-        terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
+        terminal.keys('g', 'a', 'return', 'Enter')
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         self.confirm(terminal, '^y: apply')
         terminal.expect('^Undone: 60 partitions')

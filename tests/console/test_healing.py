@@ -73,7 +73,9 @@ class Healing(IncidentTest):
         self.expect_output(['cluster', 'check', '--sample', '0'], 1, 'the rebuild of broker 4 is blocked: .*maintenance')
         self.change('broker', 'end-maintenance', '4')
         self.terminal.expect(r'^rebuild +4 +proposed', 60)
-        self.terminal.keys('g', 'Y')
+        self.terminal.keys('g', 'a', 'accept', 'Enter')
+        self.terminal.expect('y: ')
+        self.terminal.keys('y')
         self.terminal.expect('Done: Start the rebuild of broker 4', 60)
         self.expect_output(['healing', 'describe', '--format', 'csv'], 0, '^rebuild,4,done')
 
@@ -85,7 +87,7 @@ class Healing(IncidentTest):
         self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 80, 24)
         self.addCleanup(self.terminal.close)
         self.terminal.expect('barnabas overview')
-        self.terminal.keys('h')
+        self.terminal.keys(':healing describe', 'Enter')
         self.check_drain()
         self.check_rebuild()
 

@@ -208,7 +208,7 @@ def consumer_stuck(t):
     t.terminal.expect_gone('group streams (is|may)', 0)
     t.terminal.keys(':group streams', 'Enter')
     t.terminal.expect(r'commits every 1\ds', 60)
-    t.terminal.keys(':group stuck', 'Enter', 'z')
+    t.terminal.keys(':group stuck', 'Enter', 'a', 'mute', 'Enter')
     t.expect_on_screen('5', 'stuck .* muted: stalled')
     t.terminal.expect_gone('group stuck is stalled')
     t.assertTrue(t.cluster.console('group', 'stuck', '--sample', '0')[0]['muted'])
@@ -262,7 +262,7 @@ def client_flooding(t):
     for client in clients:
         client.start()
     yield
-    t.expect_on_screen('W', 'crawler .* flooding')
+    t.expect_on_screen([':clients', 'Enter'], 'crawler .* flooding')
     stop.set()
     for client in clients:
         client.join()

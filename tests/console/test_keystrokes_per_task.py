@@ -86,8 +86,10 @@ class OperatorTasks(unittest.TestCase):
         self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +up .* yes\b'))
 
     def test_2_evacuate_and_restore(self):
-        self.run_task('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +up '), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
-                 ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
+        self.run_task('evacuate broker 1 and restore it', 13, ('2', r'^ +1 +up '), ('a', 'evacuate'), ('e', 'list: e'), ('v', 'list: ev'),
+                      ('Enter', '^y: '), ('y', r'^(Evacuated|Done).*$'),
+                      ('Escape', 'restart'), ('a', 'return'), ('r', 'list: r'), ('e', 'list: re'), ('t', 'list: ret'),
+                      ('Enter', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
     def test_2_pick_a_leader(self):
         self.terminal.keys('4')

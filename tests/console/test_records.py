@@ -226,7 +226,7 @@ class Records(RecordsTest):
         self.assertIn('cannot write the audit log', self.stderr)
         os.rmdir(audit)
         shown = self.screens(':produce %s-1 key="private key" header=h=private private text' % self.topic, 'y', ':confirm test',
-                             ':confirm prod', ':messages ' + self.topic, 'R Enter', ':confirm prod')
+                             ':confirm prod', ':messages ' + self.topic, 'a r e p Enter Enter', ':confirm prod')
         self.assertIn('this cluster is protected', shown[2])
         self.assertIn('Produced 1 record to %s-1 at offset 1' % self.topic, shown[-1])
         self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-e', '-f', '%p|%k|%h|%s\n'), b'1|private key|h=private|private text\n' * 2)
@@ -316,7 +316,7 @@ class Records(RecordsTest):
             self.assertEqual(len(server.paths), 4)
         self.assertEqual(self.values('--key', 'id'), ['plain'])
         self.assertEqual(self.consume('--from', '1', '--to', '1', '--jq', '[.value.id, .decoded.value]'), [[ORDER['id'], 'schema']])
-        self.assertIn('  "price": 19.99,', self.screens(':messages ' + self.topic, '/SHIPPED', 'Enter', 'R Enter', 'y')[2])
+        self.assertIn('  "price": 19.99,', self.screens(':messages ' + self.topic, '/SHIPPED', 'Enter', 'a r e p Enter Enter', 'y')[2])
         self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-o', '4', '-e', '-f', '%s'), framed(1, ORDER_BYTES))
         self.append(batch_of([framed(1, ORDER_BYTES[:size]) for size in range(len(ORDER_BYTES))]))
         self.assertEqual(self.consume('--from', '5', '--value', 'SHIPPED', status=1), [])

@@ -238,20 +238,20 @@ class Limits(RegistryTest):
             console.expect(b'overview')
             console.press(b'3')
             console.expect(self.topic.encode())
-            console.press(b'/%s\rtPother\r' % self.topic.encode())
+            console.press(b'/%s\rtacopy\rother\r' % self.topic.encode())
             console.expect(b'alice:[hidden]@')
             self.assertEqual(console.quit(), 0)
 
     def test_an_error_stays_in_its_view(self):
         self.add(record())
         self.mock.faults['GET .*/versions$'] = 500, b''
-        self.assertEqual(['HTTP 500' in screen for screen in self.screens('I', 'Enter', 'Esc')], [False, True, False])
+        self.assertEqual(['HTTP 500' in screen for screen in self.screens(':schemas', 'Enter', 'Esc')], [False, True, False])
 
     def test_a_new_subject_appears(self):
         self.add(record())
         with Console(self.servers.bootstrap, '--schema-registry', self.url) as console:
             console.expect(b'overview')
-            console.press(b'I')
+            console.press(b':schemas\r')
             console.expect(b'AVRO')
             self.add(record(), subject='zebra')
             console.expect(b'zebra')
@@ -293,16 +293,16 @@ class Limits(RegistryTest):
     def test_ten_thousand_subjects(self):
         for i in range(10000):
             self.mock.add('s%04d-value' % i, {'schema': '"int"'})
-        first, last, text = self.screens('I', 'G', 'Enter')
+        first, last, text = self.screens(':schemas', 'G', 'Enter')
         self.assertRegex(first, 's0000-value +AVRO')
         self.assertRegex(last, 's9999-value +AVRO')
         self.assertIn('versions of s9999-value', text)
         self.assertLess(len(set(self.mock.requests)), 200)
-        self.assertRegex(self.screens('I', '/S777')[-1], r'\b10 of')
+        self.assertRegex(self.screens(':schemas', '/S777')[-1], r'\b10 of')
         self.mock.faults['GET /subjects/s9'] = 'silent'
         with Console(self.servers.bootstrap, '--schema-registry', self.url, '--timeout', '600') as console:
             console.expect(b'overview')
-            console.press(b'I')
+            console.press(b':schemas\r')
             console.expect(b's0001')
             times = []
             search = (b'/', b'/'), (b'S', b'S'), (b'7', b'7'), (b'7', b'7'), (b'7', b'7')

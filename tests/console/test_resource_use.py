@@ -162,7 +162,7 @@ class ResourceUse(unittest.TestCase):
             console.press(b'2')
             console.expect(b'brokers')
             # Write the key directly, because press() also sends Ctrl-L, which would close the confirmation screen.
-            os.write(console.fd, b'E')
+            os.write(console.fd, b'aevacuate\r')
             console.expect(b' of 13334; scroll')
             times = []
             for _ in range(9):
@@ -237,7 +237,7 @@ class ResourceUse(unittest.TestCase):
         with Mock() as mock, tempfile.TemporaryDirectory(prefix='barnabas-keys.') as folder:
             lines = []
             for view in '12345':
-                for key in ('e', 'm', 'o', 'E', 'Ctrl+D'):
+                for key in ('e', 'm', 'o', 'u', '=', 'a', 'Ctrl+D'):
                     lines += ['keys %s g j %s Enter y y Esc Esc Esc' % (view, key)]
             lines += ['keys 4 g']
             for command in commands:

@@ -141,18 +141,19 @@ class Users(Case):
     def test_dialog(self):
         terminal = self.terminal()
         for expected, *keys in (
-                ('Overview',), ('connected as User:admin', 'u'), ('never an argument', '+', 'erin hush', 'Enter'),
+                ('Overview',), ('connected as User:admin', ':users', 'Enter'), ('never an argument', '+', 'erin hush', 'Enter'),
                 ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
                 ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:user create erin!$', ':', 'Up', 'Up', '!'),
-                ('erin +SHA-256, 512', 'C-c'), ('^:user delete erin', '/erin', 'Enter', 'C-d'),
-                ('Denied by default', 'C-u', 'C-u', 'acl explain erin read group:none', 'Enter')):
+                ('erin +SHA-256, 512', 'C-c'), ('Press y, then type the name', '/erin', 'Enter', 'C-d'),
+                ('Denied by default', ':acl explain erin read group:none', 'Enter')):
             terminal.keys(*keys)
             self.assertNotIn('hush', terminal.expect(expected).string)
         self.assert_login('erin', 'hush')
         self.assertNotIn('Check the spelling', run('user block erin --dry-run'))
         self.assertIn('Check the spelling', run('user block Erin --dry-run'))
         terminal = self.terminal()
-        for expected, *keys in (('Overview',), ('erin +SHA', 'u'), ('Every node will close', '/erin', 'Enter', 'C-k'), ('blocked on every node', 'y')):
+        for expected, *keys in (('Overview',), ('erin +SHA', ':users', 'Enter'), ('Every node will close', '/erin', 'Enter', 'a', 'block', 'Enter'),
+                                ('blocked on every node', 'y')):
             terminal.keys(*keys)
             terminal.expect(expected)
         self.assert_login('erin', 'hush', 3)
@@ -200,7 +201,7 @@ class Acls(Case):
         self.assertEqual(data('acl explain bob read topic:orders', user='bob', status=3)['outcome'], 'unknown')
         terminal = self.terminal('bob')
         terminal.expect('unknown +hidden by ACLs: disk use, quorum')
-        for tab, hidden in ('3', 'possibly some topics.*'), ('9', 'configs'), ('5', 'groups'), ('0', 'disk use'), ('u', 'quotas'):
+        for tab, hidden in ('3', 'possibly some topics.*'), ('9', 'configs'), ('5', 'groups'), ('0', 'disk use'), (':users\r', 'quotas'):
             terminal.keys(tab)
             terminal.expect('^hidden by ACLs: .*%s$' % hidden)
 
@@ -300,7 +301,7 @@ class Policies(Case):
         self.addCleanup(run, 'policy delete orders')
         terminal = self.terminal()
         terminal.expect('2 topics')
-        terminal.keys('u', 'u', 'u', 'u')
+        terminal.keys(':policies', 'Enter')
         terminal.expect(r'orders\* +total.partitions +4 +2 +50%')
         terminal.keys('Enter', '0', 'Enter')
         terminal.expect('4 -> 40')

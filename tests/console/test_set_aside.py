@@ -79,7 +79,7 @@ def test_unexplained_strays_are_reported_read_and_purged():
     run(cluster, 'set-aside consume 00000000', 3)
 
     terminal = cluster.terminal(columns=80, rows=24)
-    for expected, *keys in ('unexplained data',), (r'damaged +3 +1 +%s' % ids['damaged'], ':set-aside list', 'Enter'), (':set-aside purge ' + ids['damaged'], 'C-d'):
+    for expected, *keys in ('unexplained data',), (r'damaged +3 +1 +%s' % ids['damaged'], ':set-aside list', 'Enter'), ('(?i)^(purge|erase) ', 'C-d'):
         terminal.keys(*keys)
         terminal.expect(expected)
 

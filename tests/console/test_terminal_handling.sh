@@ -79,7 +79,7 @@ keys Escape
 expect 'barnabas partitions'
 keys ':' 'to' Tab Enter
 expect 'barnabas topics'
-keys Z
+keys :pause Enter
 expect 'PAUSED'
 mux resize-window -t test -x 50 -y 12
 expect 'minimum size is 60x15'

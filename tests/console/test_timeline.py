@@ -107,8 +107,8 @@ def test_an_open_console_with_a_wrong_clock_and_a_redacted_recording(tmp_path):
     began_ms = time.time() * 1000
     crash(cluster, 2)
     terminal.keys('3', 'G')
-    terminal.expect('7 events')
-    terminal.keys('7')
+    terminal.expect('^secret19')
+    terminal.keys('E')
     terminal.expect('events of secret19')
     terminal.expect('node 2 is 60m ahead')
     terminal.expect('broker 2 +crashed; .* in sync again')

@@ -96,7 +96,7 @@ class Transactions(IncidentTest):
         for name, outcome in ('same-epoch', 'fenced the producer and wrote'), ('producer:900000', 'wrote'):
             self.terminal.keys(':transaction describe ' + name, 'Enter')
             self.terminal.expect('stuck-0 +hanging', 60)
-            self.terminal.keys('A')
+            self.terminal.keys('x')
             self.terminal.expect('abort marker for offset', 60)
             self.terminal.keys('y', name, 'Enter')
             self.terminal.expect('Aborted: %s 1 abort marker' % outcome, 60)

@@ -415,7 +415,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.keys('4', 'g')
             terminal.expect('^orders +0 +1 ')
             terminal.keys('m')
-            terminal.expect('^:partition reassign 1,2,3')
+            terminal.expect('^:partition reassign orders-0 1,2,3')
             terminal.keys('BSpace', 'BSpace', 'BSpace', 'BSpace', 'BSpace', *'2,1,3', 'Enter')
             terminal.expect('^y: apply')
             terminal.keys('y')

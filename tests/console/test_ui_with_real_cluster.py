@@ -138,7 +138,7 @@ class ThreeBrokers(unittest.TestCase):
     def test_stale_plan_needs_new_confirmation(self):
         preferred, leader = self.move_leadership()
         terminal = self.terminal
-        terminal.keys('Z')
+        terminal.keys(':pause', 'Enter')
         terminal.expect('PAUSED')
         terminal.keys('e')
         terminal.expect('^y: elect')
@@ -221,7 +221,7 @@ class ThreeBrokers(unittest.TestCase):
         erase = ['BSpace'] * 5  # Erases the prefilled replica list "a,b,c".
         for key in 'n', 'Enter', 'Escape':
             terminal.keys('m')
-            terminal.expect('^:partition reassign %s' % ','.join(map(str, before)))
+            terminal.expect(r'^:partition reassign \S+-0 %s' % ','.join(map(str, before)))
             terminal.keys(*erase, '%d,%d' % tuple(fewer), 'Enter')
             terminal.expect('^Reassign the replicas of %s-0$' % TOPIC)
             terminal.expect('^from +%s, leader %d' % (','.join(map(str, before)), leader))
@@ -237,7 +237,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('^replicas +%d,%d, leader' % tuple(fewer))
         self.expect_from_kcat(self.replicas_from_kcat, fewer)
         terminal.keys('Enter', 'm')
-        terminal.expect('^:partition reassign %d,%d' % tuple(fewer))
+        terminal.expect(r'^:partition reassign \S+-0 %d,%d' % tuple(fewer))
         terminal.keys(',%d' % gone, 'Enter')
         terminal.expect('^adds +%d [(]' % gone)
         terminal.keys('y')
@@ -267,7 +267,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
         terminal.keys('e')
-        terminal.expect('actions are disabled during playback')
+        terminal.expect('cannot elect preferred leaders: in playback')
         terminal.keys(']')
         terminal.keys('Escape')
         terminal.expect('data \\d+s old')
@@ -290,7 +290,7 @@ class ThreeBrokers(unittest.TestCase):
         # Playback must reach a later poll result without a key press.
         replay.expect('PLAYBACK .* ago, (?!1 )\\d+ of \\d+')
         replay.keys('g', 'e')
-        replay.expect('actions are disabled while replaying')
+        replay.expect('this is a recording')
         replay.close()
 
     def test_message_browser(self):
@@ -304,7 +304,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('^offset \\d+, .* compressed: lz4')
         terminal.expect('^header trace, 1 byte$')
         terminal.expect('^  "by": "Olga",$')
-        terminal.keys('Escape', 'a')
+        terminal.keys('Escape', 'o')
         terminal.keys('e', 'a', 'r', 'l', 'i', 'e', 's', 't', 'Enter')
         terminal.expect('^from earliest to latest')
         terminal.keys('q')

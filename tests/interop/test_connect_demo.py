@@ -37,12 +37,12 @@ def follow_suggestions(terminal, work):
         assert done.returncode == status and re.search(pattern, done.stdout + done.stderr), done
 
     for keys, pattern in ((['Enter'], 'orders-archive failed: UnknownHostException: archive.invalid'),
-                          (['l'], r'customers-import +source +RUNNING +1/1'), ([], r'orders-archive +sink +FAILED +0/1 +[1-9]'),
-                          (['3', '/orders', 'Enter', 'I'], r'orders-value +AVRO +2 .*BACKWARD')):
+                          ([':connectors', 'Enter'], r'customers-import +source +RUNNING +1/1'), ([], r'orders-archive +sink +FAILED +0/1 +[1-9]'),
+                          (['3', '/orders', 'Enter', 'a', 'schemas', 'Enter'], r'orders-value +AVRO +2 .*BACKWARD')):
         terminal.keys(*keys)
         terminal.expect(pattern)
     run(repair, 0, 'archive.invalid -> .*localhost')
-    terminal.keys('l')
+    terminal.keys(':connectors', 'Enter')
     terminal.expect(r'orders-archive +sink +RUNNING +1/1')
     run(diff, 0, r'\+.*currency')
     run(check, 1, 'NOT compatible')

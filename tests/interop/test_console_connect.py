@@ -90,17 +90,17 @@ class Console(unittest.TestCase):
         self.terminal.keys('Enter')
         self.terminal.expect_gone('Done: ')
 
-    def apply_to_connector(self, state, key):
+    def apply_to_connector(self, state, *keys):
         self.press(':connector describe ' + self.name, 'Enter', shows='^connector +' + state)
-        self.apply(key)
+        self.apply(*keys)
 
     def reset_and_undo(self, offset):
         await_value(lambda: self.api.offsets(self.name), [offset])
-        self.apply_to_connector('RUNNING', 'C-x')
+        self.apply_to_connector('RUNNING', 'a', 'stop', 'Enter')
         self.apply_to_connector('STOPPED', 'o')
         self.assertEqual(self.api.offsets(self.name), [])
-        self.press('H', shows='Reset')
-        self.apply('b')
+        self.press(':change list', 'Enter', shows='Reset')
+        self.apply('u')
         self.assertEqual(self.api.offsets(self.name), [offset])
 
     def produce(self, count):
@@ -131,7 +131,7 @@ class Console(unittest.TestCase):
 
         self.reset_and_undo({'kafka_offset': 5})
         self.produce(1)
-        self.apply_to_connector('STOPPED', 'C-p')
+        self.apply_to_connector('STOPPED', 'a', 'resume', 'Enter')
         self.await_archived(0, 1, 2, 3, 4, 5)
         self.assertIn(b'IOException', self.quit_console())
 
@@ -141,14 +141,14 @@ class Console(unittest.TestCase):
         self.open_console()
         self.reset_and_undo({'row': 3})
         self.apply(':connector alter-config %s rows=4' % self.name, 'Enter')
-        self.apply_to_connector('STOPPED', 'C-p')
+        self.apply_to_connector('STOPPED', 'a', 'resume', 'Enter')
         self.await_rows(1, 2, 3, 4)
 
-        self.apply_to_connector('RUNNING', 'C-x')
+        self.apply_to_connector('RUNNING', 'a', 'stop', 'Enter')
         self.press('Enter', shows='{"row":4}')
         self.press('=', shows=':connector alter-offsets')
         self.apply(*['BSpace'] * 3, "2}'", 'Enter')
-        self.apply_to_connector('STOPPED', 'C-p')
+        self.apply_to_connector('STOPPED', 'a', 'resume', 'Enter')
         self.await_rows(1, 2, 3, 4, 3, 4)
         self.quit_console()
 

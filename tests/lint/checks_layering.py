@@ -5,6 +5,7 @@ import re
 from source_tree import Finding, line_of
 
 INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
+VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
 
@@ -94,5 +95,16 @@ def check_action_kinds(tree):
                                   "add an operation to struct action_ops, or a field to the plan")
 
 
-CHECKS = [check_parent_includes, check_action_kinds]
+def check_view_identity(tree):
+    """Only the file that defines a view may tell it from another."""
+    for path in tree.c_files():
+        if path.startswith("console/"):
+            own = re.findall(r"(?m)^const struct view_ops view_(\w+) =", tree.text(path))
+            for number, line in tree.lines(path):
+                if any(name.lower() not in own for name in VIEW_TEST.findall(line)):
+                    yield Finding("view-identity", path, number, "tests which view this is",
+                                  "declare the difference in struct view_ops, such as the kind of its objects")
+
+
+CHECKS = [check_parent_includes, check_action_kinds, check_view_identity]
 MODULE_CHECKS = [check_dependencies, check_includes, check_symbols]

@@ -12,10 +12,14 @@ REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|finding
 CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
 
 
+def anchor_of(heading):
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
 def anchors(tree, path):
     """Returns the anchors that GitHub generates for a file's headings."""
     headings = re.findall(r"(?m)^#+ (.*)", tree.text(path))
-    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+    return {anchor_of(heading) for heading in headings}
 
 
 def check_links(tree):
@@ -41,4 +45,19 @@ def check_paths(tree):
                     yield Finding("path", path, number, f"{target} does not exist", "correct the path")
 
 
-CHECKS = [check_links, check_paths]
+def check_contents(tree):
+    """A section named Contents links to every later section of its level."""
+    for path in tree.markdown_files():
+        section, listed = None, None
+        for number, line in tree.lines(path):
+            if line.startswith("## "):
+                section = line[3:].strip()
+                if section == "Contents":
+                    listed = set()
+                elif listed is not None and anchor_of(section) not in listed:
+                    yield Finding("contents", path, number, f"the table of contents omits {section}", "add a link to it")
+            elif section == "Contents":
+                listed.update(anchor for link, anchor in LINK.findall(line) if not link)
+
+
+CHECKS = [check_links, check_paths, check_contents]

@@ -89,6 +89,17 @@ class LintTest(unittest.TestCase):
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "action-kind"],
                          [("console/ui/dialog.c", line) for line in (1, 2, 3)])
 
+    def test_view_identity(self):
+        text = "ops == &view_topics;\nv->id != VIEW_TOPICS;\ncase VIEW_GROUPS:\nid = VIEW_GROUPS;\n"
+        self.write("console/ui/keys.c", text)
+        self.write("console/ui/topics.c", text + "const struct view_ops view_topics = {0};\n")
+        self.assertEqual(sorted((path, line) for rule, path, line in self.found() if rule == "view-identity"),
+                         [("console/ui/keys.c", line) for line in (1, 2, 3)] + [("console/ui/topics.c", 3)])
+
+    def test_contents(self):
+        self.write("guide.md", "# Guide\n## Start\n## Contents\n[One](#one)\n## One\n## Two\n[Two](#two)\n")
+        self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "contents"], [("guide.md", 6)])
+
     def test_unbuilt_test(self):
         self.write("tests/unit/CMakeLists.txt", "unit_test(test_built SOURCES test_built.c)\n")
         self.write("tests/unit/test_built.c", "int built;\n")

@@ -65,6 +65,7 @@ static void details(const struct view *v, const struct row *row, struct view_hea
 
 const struct view_ops view_backups = {
     .name = "backups",
+    .rows = OBJECT_BACKUP,
     .fields = &backup_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_RESTORES,

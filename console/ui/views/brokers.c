@@ -144,12 +144,11 @@ static bool has_problem(const struct row *row)
 
 const struct view_ops view_brokers = {
     .name = "brokers",
+    .rows = OBJECT_BROKER,
+    .pane = PANE_BROKER,
     .fields = &broker_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
-    .elects = VIEW_ELECTS_BROKER,
-    .has_settings = true,
-    .deletes = true,
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_PARTITIONS,

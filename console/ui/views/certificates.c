@@ -46,6 +46,7 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_certificates = {
     .name = "certificates",
+    .tab = VIEW_USERS,
     .fields = &certificate_fields,
     VIEW_COLUMNS(columns),
     /* Polling the log directories connects to every broker. */

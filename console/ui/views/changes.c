@@ -67,8 +67,9 @@ static void list_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_changes = {
     .name = "changes",
+    .rows = OBJECT_CHANGE,
     VIEW_COLUMNS(list_columns),
-    .shows_changes = true,
+    .source = SOURCE_JOURNAL,
     .load = load_list,
     .has_problem = has_problem,
     .opens = VIEW_CHANGE,
@@ -181,7 +182,7 @@ static void details_head(const struct view *v, struct view_head *h)
     HEAD_LINE(h, STYLE_NORMAL,
               obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
               obstacle == NULL ? r->id : obstacle);
-    if (v->opened_from != NULL && table_selected(&v->table) != NULL) {
+    if (v->is_on_screen && table_selected(&v->table) != NULL) {
         /* A narrow screen cuts the note in the table. */
         note_value(table_selected(&v->table), &h->lines[h->count++]);
     }
@@ -189,8 +190,10 @@ static void details_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_change = {
     .name = "change",
+    .object = OBJECT_CHANGE,
+    .tab = VIEW_CHANGES,
     VIEW_COLUMNS(detail_columns),
-    .shows_changes = true,
+    .source = SOURCE_JOURNAL,
     .load = load_details,
     .has_problem = is_not_applied,
     .head = details_head,

@@ -64,6 +64,7 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
 
 const struct view_ops view_client_failures = {
     .name = "failures",
+    .tab = VIEW_CLIENTS,
     .fields = &client_failure_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,

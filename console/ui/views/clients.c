@@ -188,6 +188,8 @@ enum { PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
 
 const struct view_ops view_clients = {
     .name = "clients",
+    .rows = OBJECT_CLIENT,
+    .pane = PANE_OPENED_VIEW,
     .columns = list_columns,
     .column_count = LIST_COLUMNS,
     .parts = PARTS,
@@ -389,6 +391,7 @@ static struct view_quota detail_quota(const struct view *v, UNUSED const struct 
 
 const struct view_ops view_client = {
     .name = "client",
+    .object = OBJECT_CLIENT,
     VIEW_COLUMNS(detail_columns),
     .parts = PARTS,
     .load = load_detail,

@@ -44,6 +44,8 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_contexts = {
     .name = "contexts",
+    .rows = OBJECT_CONTEXT,
+    .source = SOURCE_CONTEXTS,
     VIEW_COLUMNS(columns),
     .load = load,
     .has_problem = has_problem,

@@ -34,13 +34,13 @@ bool command_target_parse(struct command_target *out, const struct command *c,
         return parse_security_filter(out, c, words, count, text);
     }
     to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
-    if (to->id == VIEW_SCHEMA_CHECK) {
+    if (starts_with_placeholder(c, "SUBJECT FILE")) {
         to->words = words + 1;
         to->word_count = count - 1;
         json_auto_t *schema = registry_parse_schema(to->words, to->word_count, text);
         return schema != NULL;
     }
-    to->has_base = to->id == VIEW_SCHEMA_DIFF && count > 1;
+    to->has_base = starts_with_placeholder(c, "SUBJECT [OLD") && count > 1;
     for (int i = 1; to->subject != NULL && i < count; i++) {
         int64_t *version = to->has_base && i == 1 ? &to->base_version : &to->version;
         if (!str_equal(words[i], "latest") &&
@@ -87,7 +87,8 @@ static bool topic_exists(const struct view_target *target, const struct model *m
                          struct err_text *text)
 {
     const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
-    if (target->topic != NULL && target->id != VIEW_SET_ASIDE && (t == NULL || t->error != NULL)) {
+    if (target->topic != NULL && view_ops_of(target->id)->rows != OBJECT_SET_ASIDE &&
+        (t == NULL || t->error != NULL)) {
         return ERR_FAIL(text, false, "topic %.249s: %s", target->topic,
                         t == NULL ? "not found" : t->error);
     }
@@ -97,11 +98,12 @@ static bool topic_exists(const struct view_target *target, const struct model *m
 bool command_target_exists(const struct view_target *target, const struct model *m,
                            struct err_text *text)
 {
+    const struct view_ops *ops = view_ops_of(target->id);
     if (!topic_exists(target, m, text)) {
         return false;
     }
     /* A group may have configs before its first member joins. */
-    if (target->group != NULL && target->id != VIEW_CONFIGS &&
+    if (target->group != NULL && ops->rows != OBJECT_SETTING &&
         model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
         return ERR_FAIL(text, false, "group %.255s: %s", target->group,
@@ -114,7 +116,7 @@ bool command_target_exists(const struct view_target *target, const struct model 
                             : "not all transactions could be listed");
     }
     if (m->is_recorded &&
-        (target->id == VIEW_CONNECTOR_OFFSETS || target->id == VIEW_CONNECTOR_PLUGINS)) {
+        (ops->fields == &connect_offset_fields || ops->fields == &connect_plugin_fields)) {
         return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
     }
     if (target->connector != NULL && connector_find(m, target->connector) == NULL) {

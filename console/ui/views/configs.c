@@ -145,6 +145,8 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_configs = {
     .name = "configs",
+    .rows = OBJECT_SETTING,
+    .pane = PANE_FULL_VALUE,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,
@@ -159,6 +161,7 @@ static const struct column logger_columns[] = {
 
 const struct view_ops view_loggers = {
     .name = "loggers",
+    .rows = OBJECT_LOGGER,
     VIEW_COLUMNS(logger_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,

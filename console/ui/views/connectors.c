@@ -56,13 +56,14 @@ static bool has_problem(const struct row *row)
 
 const struct view_ops view_connectors = {
     .name = "connectors",
+    .rows = OBJECT_CONNECTOR,
+    .pane = PANE_OPENED_VIEW,
     .fields = &connector_fields,
     VIEW_COLUMNS(columns),
     CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_CONNECTOR,
-    .add_command = "connector create ",
 };
 
 struct line {
@@ -166,11 +167,27 @@ static bool open_offsets(const struct view *v, UNUSED const struct row *row, str
     return true;
 }
 
+static void find_setting(const struct view *v, const struct row *row, struct view_assignment *out)
+{
+    const struct model_connector *c = connector_find(v->model, v->scope.connector);
+    const struct line *line = row->item;
+    ASSERT(c != NULL);
+    FOR_EACH(s, c->config, c->config_count) {
+        if (starts_with(line->text, TEXT_FORMAT("%s=", s->name))) {
+            *out = (struct view_assignment){"alter-config", s->name, s->value};
+        }
+    }
+}
+
 const struct view_ops view_connector = {
     .name = "connector",
+    .object = OBJECT_CONNECTOR,
+    .tab = VIEW_CONNECTORS,
+    .pane = PANE_FULL_VALUE,
     VIEW_COLUMNS(line_columns),
     CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load_connector,
+    .find_assignment = find_setting,
     .head = head,
     .open = open_offsets,
 };
@@ -189,12 +206,23 @@ static void load_offsets(struct view *v)
     }
 }
 
+static void find_offset(UNUSED const struct view *v, const struct row *row,
+                        struct view_assignment *out)
+{
+    const struct connect_offset *o = row->item;
+    *out = (struct view_assignment){"alter-offsets", o->partition, o->offset};
+}
+
 const struct view_ops view_connector_offsets = {
     .name = "connector-offsets",
+    .object = OBJECT_CONNECTOR,
+    .tab = VIEW_CONNECTORS,
+    .pane = PANE_FULL_VALUE,
     .fields = &connect_offset_fields,
     VIEW_COLUMNS(offset_columns),
     CONNECT_VIEW(0),
     .load = load_offsets,
+    .find_assignment = find_offset,
     .head = head,
 };
 
@@ -215,6 +243,7 @@ static void load_plugins(struct view *v)
 
 const struct view_ops view_connector_plugins = {
     .name = "connector-plugins",
+    .tab = VIEW_CONNECTORS,
     .fields = &connect_plugin_fields,
     VIEW_COLUMNS(plugin_columns),
     CONNECT_VIEW(0),

@@ -65,6 +65,8 @@ DEFINE_ROW_TEST(is_unrepairable, void, damage_reason(it) == MODEL_REASON_UNREPAI
 
 const struct view_ops view_damage = {
     .name = "damage",
+    .rows = OBJECT_DAMAGE,
+    .tab = VIEW_LOG_DIRS,
     .fields = &damaged_range_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,

@@ -70,6 +70,8 @@ DEFINE_ROW_TEST(is_moving, void, locate(row).future != NULL)
 
 const struct view_ops view_dir_replicas = {
     .name = "replicas",
+    .rows = OBJECT_REPLICA,
+    .object = OBJECT_DIRECTORY,
     .fields = &dir_replica_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,

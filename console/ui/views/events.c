@@ -173,6 +173,7 @@ static bool open_incident(UNUSED const struct view *v, const struct row *row,
 
 const struct view_ops view_events = {
     .name = "events",
+    .source = SOURCE_HISTORY,
     .fields = &event_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,

@@ -117,8 +117,7 @@ static const struct column share_columns[] = {
 
 const struct model_group *group_detail_selected(const struct view *v)
 {
-    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
-    const char *name = view_is_of_group(v->id) ? v->scope.group : row == NULL ? NULL : row->id.name;
+    const char *name = v->scope.group;
     return name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
 }
 
@@ -272,7 +271,7 @@ void group_detail_head(const struct view *v, struct view_head *h)
         return;
     }
     summarize(g, &h->lines[h->count++]);
-    if ((v->id == VIEW_GROUP_TASKS || v->id == VIEW_GROUP_TOPOLOGY) &&
+    if (v->ops->group_offset == NULL && v->ops->rows != OBJECT_MEMBER &&
         !group_type_of(g)->has_topology) {
         view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");
     } else if (model_sample_is_stale(v->model, g->offsets_read_ms)) {
@@ -297,11 +296,11 @@ static const struct model_offset *group_offset(UNUSED const struct view *v, cons
 
 const struct view_ops view_group = {
     .name = "group",
+    .object = OBJECT_GROUP,
+    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
-    .has_settings = true,
-    .resets = true,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,

@@ -11,7 +11,7 @@ struct view_head;
 
 enum { GROUP_DETAIL_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
 
-/* Returns the group that is open in `v` or selected in the list of groups, or NULL. */
+/* Returns the group that is open in `v`, or NULL. */
 const struct model_group *group_detail_selected(const struct view *v);
 /* A `head` operation: the group's state, and its most serious problem. */
 void group_detail_head(const struct view *v, struct view_head *h);

@@ -116,10 +116,12 @@ static bool is_reconciling(const struct row *row)
 
 const struct view_ops view_group_members = {
     .name = "members of group",
+    .rows = OBJECT_MEMBER,
+    .object = OBJECT_GROUP,
+    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
-    .has_settings = true,
     .load = load,
     .has_problem = is_reconciling,
     .head = group_detail_head,

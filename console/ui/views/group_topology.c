@@ -52,10 +52,12 @@ static void load(struct view *v)
 
 const struct view_ops view_group_topology = {
     .name = "topology of group",
+    .rows = OBJECT_TOPIC,
+    .object = OBJECT_GROUP,
+    .tab = VIEW_GROUPS,
     VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
-    .has_settings = true,
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_PARTITIONS,

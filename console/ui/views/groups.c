@@ -86,14 +86,12 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_groups = {
     .name = "groups",
+    .rows = OBJECT_GROUP,
+    .pane = PANE_GROUP,
     .fields = &group_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,
     .rows_from = MODEL_GROUPS,
-    .row_groups = true,
-    .has_settings = true,
-    .resets = true,
-    .deletes = true,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,

@@ -107,13 +107,14 @@ static void details(const struct view *v, const struct row *row, struct view_hea
 
 const struct view_ops view_healing = {
     .name = "self-healing",
+    .rows = OBJECT_GOAL,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_HEALING,
     .rows_from = MODEL_HEALING,
     .load = load,
     .head = head,
     .details = details,
-    .shows_brokers = true,
+    .pane = PANE_BROKER_LIST,
     .has_problem = is_blocked,
     .opens = VIEW_REASSIGNMENTS,
 };

@@ -1,5 +1,5 @@
-/* The help view, generated from the key and command tables. Its first page has the keys of the
- * current screen and one row for each section. A filter searches all sections. */
+/* The help view, generated from the key and command tables. Its first page has every key, and one
+ * row for each other section. A filter searches all sections. */
 
 #include "console/model/command.h"
 #include "console/term/column.h"
@@ -10,11 +10,11 @@ enum {
     IS_HEADING,
     IS_SECTION, /* Its item lists the first entries, and its owner is the title of its page. */
     IS_KEY,
-    IS_KEY_OF_THIS_SCREEN,
     IS_KEY_OF_OTHER_SCREENS,
     IS_COMMAND,
     IS_ALIAS,
-    IS_TERM
+    IS_TERM,
+    IS_KEY_LIST /* Like IS_SECTION, with a line of its keys. Further lines have higher numbers. */
 };
 
 /* The item of an IS_TERM row, whose id names the term. */
@@ -27,7 +27,9 @@ static void keys_value(const struct row *row, struct cell *c)
 {
     if (row->id.number == IS_HEADING) {
         cell_styled(c, STYLE_TITLE, row->id.name);
-    } else if (row->id.number == IS_SECTION) {
+    } else if (row->id.number > IS_KEY_LIST) {
+        cell_text(c, "");
+    } else if (row->owner != NULL) {
         text_add(c->text, "  %s", row->id.name);
     } else if (row->id.number == IS_TERM) {
         text_add(c->text, "  %s", row->id.name);
@@ -53,6 +55,8 @@ static void help_value(const struct row *row, struct cell *c)
         cell_text(c, ((const struct command_alias *)row->item)->command);
     } else if (row->id.number == IS_TERM) {
         cell_text(c, ((const struct term *)row->item)->meaning);
+    } else if (row->id.number >= IS_KEY_LIST) {
+        cell_text(c, row->item);
     } else if (row->id.number <= IS_SECTION) {
         cell_styled(c, STYLE_DIM, text_or(row->item, ""));
     } else {
@@ -71,23 +75,13 @@ static void add_heading(struct table *t, const char *title)
     table_add(t, (struct row){{title, IS_HEADING}, NULL, NULL});
 }
 
-/* Lists the keys that are special to the screen from which help was opened, and then all keys. */
 static void add_keys(struct view *v)
 {
     int count = 0;
     struct table *t = &v->table;
     const struct key_binding *table = keys_table(&count);
-    for (const struct key_binding *b = table; v->opened_from != NULL && b < table + count; b++) {
-        if (view_is_specific_key(b->input) && view_supports_key(v->opened_from, b->input)) {
-            if (t->row_count == 0) {
-                add_heading(t, "This screen");
-            }
-            table_add(t, (struct row){{b->label, IS_KEY_OF_THIS_SCREEN}, b, NULL});
-        }
-    }
-    for (const struct key_binding *b = table; b < table + count; b++) {
-        bool applies = !view_is_specific_key(b->input) ||
-                       (v->opened_from != NULL && view_supports_key(v->opened_from, b->input));
+    FOR_EACH(b, table, count) {
+        bool applies = !v->is_key_dimmed[b->input];
         if (keys_section_title(b) != NULL) {
             add_heading(t, keys_section_title(b));
         }
@@ -160,6 +154,23 @@ static const char *summarize(struct arena *arena, const struct row *rows, size_t
     return text;
 }
 
+/* Adds the keys of a section with their labels, in lines that fit in 80 columns. */
+static void add_key_list(struct view *v, struct row line, const struct row *keys, size_t count)
+{
+    enum { MAX_CELLS = 58 };
+    char *text = NULL;
+    FOR_EACH(key, keys, count) {
+        const struct key_binding *b = key->item;
+        const char *entry = TEXT_FORMAT("%s %s", keys_name(b->keys[0], TEXT_BUFFER), b->label);
+        if (text == NULL || text_cells(text) + 2 + text_cells(entry) > MAX_CELLS) {
+            line.item = text = arena_alloc(&v->arena, TEXT_MAX);
+            table_add(&v->table, line);
+            line.id.number++;
+        }
+        text_add(text, "%s%s", text[0] == '\0' ? "" : "  ", entry);
+    }
+}
+
 /* Reduces the whole help to the section that the view names, or else to the first page. */
 static void select_page(struct view *v)
 {
@@ -167,27 +178,29 @@ static void select_page(struct view *v)
     size_t count = t->row_count;
     const struct row *all = arena_dup(&v->arena, t->rows, count * sizeof *all);
     table_begin(t);
+    if (v->scope.command == NULL) {
+        table_add(t, (struct row){{"Sections", IS_HEADING},
+                                  "Enter opens a section, and / searches all of them",
+                                  NULL});
+    }
     for (size_t first = 0, end = 1; first < count; first = end++) {
         while (end < count && all[end].id.number != IS_HEADING) {
             end++;
         }
         const char *title = arena_printf(&v->arena, "help: %s", all[first].id.name);
-        bool is_open = v->scope.command != NULL ? strcmp(v->scope.command, title) == 0
-                                                : all[end - 1].id.number == IS_KEY_OF_THIS_SCREEN;
-        for (size_t i = first; is_open && i < end; i++) {
-            table_add(t, all[i]);
+        const char *name = all[first].id.name;
+        const struct row *rows = &all[first + 1];
+        if (v->scope.command != NULL) {
+            for (size_t i = first; i < end && strcmp(v->scope.command, title) == 0; i++) {
+                table_add(t, all[i]);
+            }
+        } else if (rows->id.number == IS_KEY || rows->id.number == IS_KEY_OF_OTHER_SCREENS) {
+            add_key_list(v, (struct row){{name, IS_KEY_LIST}, NULL, title}, rows, end - first - 1);
+        } else {
+            table_add(t, (struct row){{name, IS_SECTION},
+                                      summarize(&v->arena, rows, end - first - 1),
+                                      title});
         }
-        if (is_open || v->scope.command != NULL) {
-            continue;
-        }
-        if (t->row_count == first) {
-            table_add(t, (struct row){{"More help", IS_HEADING},
-                                      "Enter opens a section, and / searches all of them",
-                                      NULL});
-        }
-        table_add(t, (struct row){{all[first].id.name, IS_SECTION},
-                                  summarize(&v->arena, &all[first + 1], end - first - 1),
-                                  title});
     }
 }
 
@@ -195,7 +208,7 @@ static bool open_section(const struct view *v, const struct row *row, struct vie
 {
     to->id = v->id;
     to->command = row->owner;
-    return row->id.number == IS_SECTION;
+    return row->owner != NULL;
 }
 
 static void load(struct view *v)
@@ -215,6 +228,8 @@ static void load(struct view *v)
 
 const struct view_ops view_help = {
     .name = "help",
+    .pane = PANE_FULL_VALUE,
+    .source = SOURCE_GRAMMAR,
     VIEW_COLUMNS(columns),
     .load = load,
     .open = open_section,

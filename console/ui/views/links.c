@@ -152,6 +152,7 @@ static void draw(struct view *v, struct screen *s, struct area area)
 
 const struct view_ops view_links = {
     .name = "links",
+    .tab = VIEW_BROKERS,
     .fields = &link_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM | 1u << MODEL_LINKS,

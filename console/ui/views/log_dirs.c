@@ -178,6 +178,7 @@ DEFINE_ROW_TEST(has_problem, struct model_dir,
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
+    .rows = OBJECT_DIRECTORY,
     .fields = &dir_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,

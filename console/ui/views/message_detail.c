@@ -139,15 +139,17 @@ static void draft_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_message = {
     .name = "message",
+    .object = OBJECT_RECORD,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
-    .shows_records = true,
+    .source = SOURCE_RECORDS,
     .load = load,
     .head = record_head,
 };
 
 const struct view_ops view_schema = {
     .name = "schema",
+    .source = SOURCE_RECORD_SCHEMA,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
     .load = load_schema,
@@ -156,9 +158,10 @@ const struct view_ops view_schema = {
 
 const struct view_ops view_draft = {
     .name = "new message",
+    .object = OBJECT_DRAFT_RECORD,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
-    .shows_records = true,
+    .source = SOURCE_RECORDS,
     .load = load,
     .head = draft_head,
 };

@@ -169,11 +169,21 @@ static void head(const struct view *v, struct view_head *h)
     }
 }
 
+static void identify_row(struct object *o)
+{
+    o->name = o->view->scope.topic;
+    o->number = ((const struct message *)o->row->item)->partition;
+}
+
 const struct view_ops view_messages = {
     .name = "messages",
+    .rows = OBJECT_RECORD,
+    .object = OBJECT_RECORD_LIST,
+    .pane = PANE_RECORD,
+    .identify_row = identify_row,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
-    .shows_records = true,
+    .source = SOURCE_RECORDS,
     .load = load,
     .open = open_row,
     .head = head,

@@ -75,7 +75,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
     for (int i = 0; i < OVERVIEW_TOTALS; i++) {
         lines[i].opens = totals[i].opens;
         lines[i].is_total = true;
-        if (totals[i].opens == VIEW_QUORUM) {
+        if (view_ops_of(totals[i].opens)->rows_from == MODEL_QUORUM) {
             describe_quorum(v->model, lines[i].cause.what);
         } else {
             text_add(lines[i].cause.what, "%s %s%s", TEXT_COUNT(totals[i].count), totals[i].noun,
@@ -184,11 +184,21 @@ static const struct model_offset *group_offset(const struct view *v, const struc
                : model_worst_offset(model_find_group(v->model, l->cause.group), &count);
 }
 
+static void identify_row(struct object *o)
+{
+    const struct overview_line *l = o->row->item;
+    o->name = text_or(l->cause.group, l->cause.connector);
+    o->kind = l->cause.group != NULL       ? OBJECT_GROUP
+              : l->cause.connector != NULL ? OBJECT_CONNECTOR
+                                           : OBJECT_NONE;
+}
+
 const struct view_ops view_overview = {
     .name = "overview",
+    .object = OBJECT_CLUSTER,
+    .identify_row = identify_row,
     VIEW_COLUMNS(columns),
     .parts = MODEL_OVERVIEW_PARTS,
-    .elects = VIEW_ELECTS_ALL,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,

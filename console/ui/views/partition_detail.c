@@ -231,6 +231,9 @@ static struct view_quota quota_of(UNUSED const struct view *v, const struct row 
 
 const struct view_ops view_partition = {
     .name = "partition",
+    .rows = OBJECT_CLIENT,
+    .object = OBJECT_PARTITION,
+    .pane = PANE_PARTITION,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS |
              1u << MODEL_MEMBERS,

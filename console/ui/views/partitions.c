@@ -157,12 +157,11 @@ static void head(const struct view *v, struct view_head *out)
 
 const struct view_ops view_partitions = {
     .name = "partitions",
+    .rows = OBJECT_PARTITION,
+    .pane = PANE_REPLICAS,
     .fields = &partition_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
-    .row_partitions = true,
-    .elects = VIEW_ELECTS_PARTITION,
-    .has_settings = true,
     .load = load,
     .head = head,
     .group_offset = group_offset,

@@ -68,6 +68,7 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_quorum = {
     .name = "quorum",
+    .rows = OBJECT_QUORUM_NODE,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_QUORUM,
     .rows_from = MODEL_QUORUM,

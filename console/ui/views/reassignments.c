@@ -152,7 +152,7 @@ static void header_line(const struct view *v, struct view_head *h)
                                     : "reassignment status is unknown");
     add_throttles(v->model, line);
     if (model_count_healing(v->model) > 0) {
-        text_add(line, "; see also self-healing (h)");
+        text_add(line, "; see also the Healing tab");
     }
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (topics > 0) {
@@ -164,13 +164,12 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_reassignments = {
     .name = "reassignments",
+    .rows = OBJECT_PARTITION,
     .fields = &reassignment_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_REASSIGNMENTS,
     .rows_from = MODEL_REASSIGNMENTS,
-    .row_partitions = true,
-    .elects = VIEW_ELECTS_PARTITION,
     .load = load,
     .opens = VIEW_PARTITIONS,
     .head = header_line,

@@ -4,7 +4,7 @@
 
 bool security_is_view(enum view_id id)
 {
-    return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;
+    return view_ops_of(id)->tab == VIEW_USERS;
 }
 
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
@@ -14,18 +14,6 @@ bool security_view_command(const char *const words[], int count, char line[SECUR
     struct security_command c;
     return security_join(words, count, line, text) &&
            security_parse_command(&arena, line, &c, text);
-}
-
-const char *security_row_delete_command(struct arena *arena, const struct view *v,
-                                        const struct row *row)
-{
-    if (v->id == VIEW_TOKENS) {
-        return arena_printf(arena, "token expire %s", security_escape(arena, row->id.name));
-    }
-    return v->id != VIEW_USERS
-               ? security_delete_command(arena, row->item)
-               : arena_printf(arena, "user delete %s",
-                              security_escape(arena, security_user_name(row->id.name)));
 }
 
 /* Returns the entries of a row in the users view. If there are none, fills in the cell. */
@@ -307,7 +295,7 @@ static void load_explanation(struct view *v)
 
 const struct acl_explanation *security_view_explanation(const struct view *v)
 {
-    return v->extra;
+    return v->id == VIEW_EXPLAIN ? v->extra : NULL;
 }
 
 static void explanation_line(const struct view *v, struct view_head *h)
@@ -334,12 +322,13 @@ static void unavailable_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_users = {
     .name = "users",
+    .rows = OBJECT_USER,
+    .tab = VIEW_USERS,
+    .pane = PANE_ACCESS,
     .fields = &user_fields,
     VIEW_COLUMNS(user_columns),
     .parts = 1u << MODEL_CLUSTER | SECURITY_ENTRY_PARTS,
     .rows_from = MODEL_USERS,
-    .deletes = true,
-    .add_command = "user create ",
     .load = load_users,
     .open = open_user,
     .head = unavailable_line,
@@ -347,37 +336,38 @@ const struct view_ops view_users = {
 
 const struct view_ops view_acls = {
     .name = "acls",
+    .rows = OBJECT_ACL,
+    .tab = VIEW_USERS,
+    .pane = PANE_ACCESS,
     .fields = &rule_fields,
     .columns = acl_columns,
     .column_count = sizeof acl_columns / sizeof *acl_columns - 1,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
     .rows_from = MODEL_ACLS,
-    .deletes = true,
-    .add_command = "acl allow ",
     .load = load_entries,
     .head = unavailable_line,
 };
 
 const struct view_ops view_quotas = {
     .name = "quotas",
+    .rows = OBJECT_QUOTA,
+    .tab = VIEW_USERS,
     .fields = &quota_fields,
     VIEW_COLUMNS(quota_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUOTAS,
     .rows_from = MODEL_QUOTAS,
-    .deletes = true,
-    .add_command = "quota set ",
     .load = load_entries,
     .head = unavailable_line,
 };
 
 const struct view_ops view_policies = {
     .name = "policies",
+    .rows = OBJECT_POLICY,
+    .tab = VIEW_USERS,
     .fields = &policy_fields,
     VIEW_COLUMNS(policy_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_POLICIES | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_POLICIES,
-    .deletes = true,
-    .add_command = "policy set ",
     .load = load_entries,
     .has_problem = is_used_up,
     .head = unavailable_line,
@@ -385,12 +375,12 @@ const struct view_ops view_policies = {
 
 const struct view_ops view_explain = {
     .name = "explain",
+    .rows = OBJECT_ACL,
+    .tab = VIEW_USERS,
     .fields = &rule_fields,
     VIEW_COLUMNS(acl_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
     .rows_from = MODEL_ACLS,
-    .deletes = true,
-    .add_command = "acl allow ",
     .load = load_explanation,
     .head = explanation_line,
 };

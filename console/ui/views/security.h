@@ -10,12 +10,8 @@ bool security_is_view(enum view_id id);
  * false and sets `text` if it is invalid. */
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
                            struct err_text *text);
-/* Returns the explanation that a loaded VIEW_EXPLAIN shows. */
+/* Returns the explanation that a loaded view shows, or NULL if it is a list. */
 const struct acl_explanation *security_view_explanation(const struct view *v);
-/* Returns the command that deletes a row's object. A row of VIEW_USERS is named after a principal,
- * and one of VIEW_TOKENS after a token; in the other views, its item is a struct security_entry. */
-const char *security_row_delete_command(struct arena *arena, const struct view *v,
-                                        const struct row *row);
 
 /* Draws the line that names the tab's lists and the console's own principal. */
 void security_draw_lists(const struct view *v, struct screen *s, int row);

@@ -14,7 +14,7 @@ void security_draw_lists(const struct view *v, struct screen *s, int row)
     char note[TEXT_MAX] = "";
     int at = 0;
     for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
-        bool active = id == (v->id == VIEW_EXPLAIN ? VIEW_ACLS : v->id);
+        bool active = view_ops_of(id)->rows == v->ops->rows;
         const char *label = labels[id - VIEW_USERS];
         screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_VIEW, id);
         at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
@@ -64,7 +64,7 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
 void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
                            struct area area, bool boxed)
 {
-    if (v->id == VIEW_ACLS) {
+    if (v->ops->rows == OBJECT_ACL) {
         const struct security_entry *e = row->item;
         draw_entries(v->model, SECURITY_ACL, NULL, &e->acl, s, area, boxed);
         return;

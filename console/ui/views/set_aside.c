@@ -58,13 +58,20 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
 
 DEFINE_ROW_TEST(is_unexplained, struct set_aside_entry, it->state == SET_ASIDE_UNEXPLAINED)
 
+static void identify_row(struct object *o)
+{
+    o->name = ((const struct set_aside_entry *)o->row->item)->id;
+}
+
 const struct view_ops view_set_aside = {
     .name = "set-aside",
+    .rows = OBJECT_SET_ASIDE,
+    .tab = VIEW_LOG_DIRS,
+    .identify_row = identify_row,
     .fields = &set_aside_entry_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SET_ASIDE,
     .rows_from = MODEL_SET_ASIDE,
-    .deletes = true,
     .load = load,
     .head = head,
     .details = details,

@@ -54,7 +54,7 @@ static void load_list(struct view *v)
     }
     v->registry->is_passive = false;
     if (list != NULL && count == 0 && v->scope.topic != NULL) {
-        v->summary = "No subject is named after this topic. Press I on a record to see its schema.";
+        v->summary = "No subject is named after this topic. A record's menu (a) shows its schema.";
     }
 }
 
@@ -241,15 +241,18 @@ static const struct column diff_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = 
 
 #define REGISTRY_VIEW(title, columns, table, loader)                                               \
     .name = title, VIEW_COLUMNS(columns), .fields = &registry_##table##_fields, .load = loader,    \
-    .head = add_head, .shows_registry = true, .add_command = "schema register "
+    .head = add_head, .source = SOURCE_REGISTRY
 
 const struct view_ops view_subjects = {
-    REGISTRY_VIEW("schemas", subject_columns, subject, load_list), .request_row = request_row,
-    .opens = VIEW_SUBJECT, .open = open_row};
+    REGISTRY_VIEW("schemas", subject_columns, subject, load_list), .rows = OBJECT_SUBJECT,
+    .request_row = request_row, .opens = VIEW_SUBJECT, .open = open_row};
 const struct view_ops view_subject = {
-    REGISTRY_VIEW("versions", version_columns, version, load_list), .request_row = request_row,
-    .opens = VIEW_SCHEMA_TEXT, .open = open_row};
+    REGISTRY_VIEW("versions", version_columns, version, load_list), .object = OBJECT_SUBJECT,
+    .request_row = request_row, .opens = VIEW_SCHEMA_TEXT, .open = open_row};
 const struct view_ops view_schema_text = {REGISTRY_VIEW("text", text_columns, version, load_text),
-                                          .opens = VIEW_SCHEMA_DIFF, .open = open_row};
-const struct view_ops view_schema_diff = {REGISTRY_VIEW("diff", diff_columns, diff, load_diff)};
-const struct view_ops view_schema_check = {REGISTRY_VIEW("check", text_columns, check, load_check)};
+                                          .object = OBJECT_SUBJECT, .opens = VIEW_SCHEMA_DIFF,
+                                          .open = open_row};
+const struct view_ops view_schema_diff = {REGISTRY_VIEW("diff", diff_columns, diff, load_diff),
+                                          .object = OBJECT_SUBJECT};
+const struct view_ops view_schema_check = {REGISTRY_VIEW("check", text_columns, check, load_check),
+                                           .object = OBJECT_SUBJECT};

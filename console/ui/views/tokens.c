@@ -44,12 +44,12 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_tokens = {
     .name = "tokens",
+    .rows = OBJECT_TOKEN,
+    .tab = VIEW_USERS,
     .fields = &token_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_TOKENS,
     .rows_from = MODEL_TOKENS,
-    .deletes = true,
-    .add_command = "token create ",
     .load = load,
     .head = header_line,
 };

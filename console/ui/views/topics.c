@@ -180,13 +180,12 @@ static bool has_problem(const struct row *row)
 
 const struct view_ops view_topics = {
     .name = "topics",
+    .rows = OBJECT_TOPIC,
+    .pane = PANE_OPENED_VIEW,
     .fields = &topic_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
-    .elects = VIEW_ELECTS_TOPIC,
-    .has_settings = true,
-    .deletes = true,
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_PARTITIONS,

@@ -208,6 +208,8 @@ enum {
 
 const struct view_ops view_transactions = {
     .name = "transactions",
+    .rows = OBJECT_TRANSACTION,
+    .pane = PANE_OPENED_VIEW,
     .fields = &transaction_fields,
     VIEW_COLUMNS(list_columns),
     .parts = PARTS,
@@ -220,6 +222,8 @@ const struct view_ops view_transactions = {
 
 const struct view_ops view_transaction = {
     .name = "transaction",
+    .object = OBJECT_TRANSACTION,
+    .tab = VIEW_TRANSACTIONS,
     VIEW_COLUMNS(partition_columns),
     .parts = PARTS,
     .rows_from = MODEL_TRANSACTIONS,

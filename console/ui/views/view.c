@@ -16,89 +16,6 @@ const struct view_ops *view_ops_of(enum view_id id)
     return views[id];
 }
 
-bool view_is_specific_key(enum input input)
-{
-    /* The help has no keys of its own. */
-    return input != INPUT_OPEN && input != INPUT_PROBLEM_FILTER &&
-           !view_supports_key(&view_help, input);
-}
-
-static bool has_connector(const struct view_ops *ops)
-{
-    return ops == &view_connectors || ops == &view_connector || ops == &view_connector_offsets;
-}
-
-bool view_supports_key(const struct view_ops *ops, enum input input)
-{
-    switch ((int)input) {
-    case INPUT_RESTART:
-    case INPUT_STOP:
-    case INPUT_EDIT:
-        return has_connector(ops);
-    case INPUT_OPEN:
-        return ops->open != NULL || ops->opens != VIEW_OVERVIEW || ops == &view_configs ||
-               ops == &view_contexts || ops == &view_policies;
-    case INPUT_PROBLEM_FILTER:
-        return ops->has_problem != NULL;
-    case INPUT_ELECT:
-        return ops->elects != VIEW_ELECTS_NONE;
-    case INPUT_PICK_LEADER:
-        return ops == &view_partitions;
-    case INPUT_MOVE:
-        return ops->elects == VIEW_ELECTS_PARTITION || ops->suggest_move != NULL;
-    case INPUT_CANCEL:
-        return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas ||
-               ops == &view_healing;
-    case INPUT_ACCEPT:
-    case INPUT_PAUSE_HEALING:
-        return ops == &view_healing || (input != INPUT_ACCEPT && has_connector(ops));
-    case INPUT_MOVE_DIR:
-        return ops == &view_log_dirs || ops == &view_dir_replicas;
-    case INPUT_UNDO:
-    case INPUT_RESUME:
-        return ops->shows_changes;
-    case INPUT_BLOCK:
-        return ops == &view_users;
-    case INPUT_CORDON:
-        return ops == &view_log_dirs;
-    case INPUT_DAMAGE:
-        return ops == &view_log_dirs || ops == &view_damage;
-    case INPUT_ABORT:
-        return ops->rows_from == MODEL_TRANSACTIONS;
-    case INPUT_RESET:
-        return ops->resets || has_connector(ops);
-    case INPUT_MUTE:
-    case INPUT_MEMBERS:
-        return ops == &view_groups || view_is_of_group(view_id_of(ops));
-    case INPUT_EVACUATE:
-    case INPUT_DRAIN:
-    case INPUT_WHAT_IF:
-        return ops->elects == VIEW_ELECTS_BROKER;
-    case INPUT_ADD:
-        return ops->add_command != NULL;
-    case INPUT_DELETE:
-        return ops->deletes || has_connector(ops);
-    case INPUT_DESCRIBE:
-        return ops->has_settings;
-    case INPUT_QUOTA:
-        return ops->quota != NULL;
-    case INPUT_TAIL:
-        return ops == &view_topics || ops == &view_messages || ops == &view_partition;
-    case INPUT_PRODUCE:
-        return ops == &view_topics || ops == &view_messages;
-    case INPUT_REPLAY:
-    case INPUT_SEEK:
-        return ops == &view_messages;
-    case INPUT_SCHEMA:
-        return ops == &view_messages || ops == &view_message || ops == &view_topics;
-    case INPUT_REPUBLISH:
-    case INPUT_FORMAT:
-        return ops->shows_records;
-    default:
-        return true;
-    }
-}
-
 const char *view_required_acls(enum model_part_id part)
 {
     static const char *const needs[MODEL_PART_COUNT] = {
@@ -133,11 +50,6 @@ const char *view_required_acls(enum model_part_id part)
     };
     ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
     return needs[part];
-}
-
-bool view_is_of_group(enum view_id id)
-{
-    return id >= VIEW_GROUP && id <= VIEW_GROUP_TOPOLOGY;
 }
 
 bool view_by_name(const char *name, enum view_id *id)
@@ -183,7 +95,7 @@ struct view *view_new(const struct view_target *to)
     if (to->records != NULL) {
         v->records = to->records;
         v->records->refs++;
-    } else if (to->id == VIEW_MESSAGES) {
+    } else if (v->ops->object == OBJECT_RECORD_LIST) {
         struct query query;
         query_init(&query, to->topic, to->partition);
         query_seek(&query, to->from);
@@ -229,7 +141,8 @@ void view_reload(struct view *v)
     if (v->registry != NULL) {
         v->registry->arena = &v->arena;
     }
-    if (v->ops->shows_registry ? v->registry != NULL : v->model != NULL || v->ops->parts == 0) {
+    if (v->ops->source == SOURCE_REGISTRY ? v->registry != NULL
+                                          : v->model != NULL || v->ops->parts == 0) {
         v->ops->load(v);
     }
     table_end(&v->table);
@@ -238,7 +151,7 @@ void view_reload(struct view *v)
 enum err view_filter(struct view *v, const char *expression, struct err_text *text)
 {
     enum err e = table_filter(&v->table, expression, text);
-    if (v->id == VIEW_HELP) {
+    if (v->ops->source == SOURCE_GRAMMAR) {
         view_reload(v);
     }
     return e;
@@ -281,28 +194,6 @@ const struct model_transaction *view_blocking_transaction(const struct view *v)
     return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
 }
 
-bool view_select_events(const struct view *v, struct view_target *to)
-{
-    const struct row *row = table_selected(&v->table);
-    *to = VIEW_TARGET(VIEW_EVENTS, .partition = ANY_PARTITION);
-    if (view_is_of_group(v->id)) {
-        to->group = v->scope.group;
-    } else if (v->id == VIEW_PARTITION) {
-        to->topic = v->scope.topic;
-        to->partition = v->scope.partition;
-    } else if (row != NULL && v->id == VIEW_BROKERS) {
-        to->broker = (int32_t)row->id.number;
-    } else if (row != NULL && v->id == VIEW_GROUPS) {
-        to->group = row->id.name;
-    } else if (row != NULL && (v->id == VIEW_TOPICS || v->id == VIEW_PARTITIONS)) {
-        to->topic = row->id.name;
-        to->partition = v->id == VIEW_TOPICS ? ANY_PARTITION : (int32_t)row->id.number;
-    } else {
-        return false;
-    }
-    return true;
-}
-
 const struct key_summary *view_key_summary(const struct view *v)
 {
     return v->model->is_recorded ? NULL : v->keys;
@@ -316,15 +207,16 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     text_add(out, "%s", v->scope.command != NULL ? TEXT_SAFE(v->scope.command) : v->ops->name);
     if (v->scope.topic != NULL) {
-        text_add(out, "%s %s", v->id == VIEW_PARTITION ? "" : " of", TEXT_SAFE(v->scope.topic));
+        text_add(out, "%s %s", v->ops->object == OBJECT_PARTITION ? "" : " of",
+                 TEXT_SAFE(v->scope.topic));
     }
-    if ((v->ops->shows_records || v->id == VIEW_PARTITION ||
-         (v->id == VIEW_EVENTS && v->scope.topic != NULL)) &&
+    if ((v->ops->source == SOURCE_RECORDS || v->ops->object == OBJECT_PARTITION ||
+         (v->ops->source == SOURCE_HISTORY && v->scope.topic != NULL)) &&
         v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     const struct view_target *s = &v->scope;
-    const char *const parts[][2] = {{v->id == VIEW_EVENTS ? "of group " : "", s->group},
+    const char *const parts[][2] = {{v->ops->source == SOURCE_HISTORY ? "of group " : "", s->group},
                                     {"", s->change},
                                     {"", s->client},
                                     {"in ", s->directory},
@@ -469,21 +361,18 @@ enum style view_fault_style(enum model_fault fault)
     return fault == MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
 }
 
+bool view_opens_rows(const struct view *v)
+{
+    return v->ops->open != NULL || v->ops->opens != 0;
+}
+
 bool view_open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    enum view_id id = v->ops->opens;
-    const char *name = row->id.name;
-    bool is_topic = (id == VIEW_PARTITIONS && v->id != VIEW_BROKERS) || id == VIEW_PARTITION;
-    bool is_on_broker = v->id == VIEW_BROKERS || id == VIEW_DIR_REPLICAS;
-    *to = (struct view_target){.id = id,
-                               .topic = is_topic ? name : NULL,
-                               .partition = id == VIEW_PARTITION ? (int32_t)row->id.number : 0,
-                               .group = id == VIEW_GROUP ? name : NULL,
-                               .transaction = id == VIEW_TRANSACTION ? name : NULL,
-                               .connector = id == VIEW_CONNECTOR ? name : NULL,
-                               .directory = id == VIEW_DIR_REPLICAS ? name : NULL,
-                               .change = id == VIEW_CHANGE ? name : NULL,
-                               .client = id == VIEW_CLIENT ? name : NULL,
-                               .broker = is_on_broker ? (int32_t)row->id.number : MODEL_NO_BROKER};
-    return v->ops->open != NULL ? v->ops->open(v, row, to) : id != VIEW_OVERVIEW;
+    *to = VIEW_TARGET(v->ops->opens);
+    if (v->ops->open != NULL) {
+        return v->ops->open(v, row, to);
+    }
+    object_limit_target(&(struct object){v->ops->rows, row->id.name, row->id.number, .view = v},
+                        to);
+    return view_opens_rows(v);
 }

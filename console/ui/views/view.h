@@ -10,6 +10,7 @@
 #include "console/records/record_list.h"
 #include "console/term/column.h"
 #include "console/term/table.h"
+#include "console/ui/views/object.h"
 
 /* The id and the operations of each view. */
 /* clang-format off */
@@ -147,8 +148,9 @@ struct view {
     const struct model *model;
     bool hide_internal;
     bool problems_only;
-    /* The type of the previous view, or NULL. The help screen lists that view's shortcuts first. */
-    const struct view_ops *opened_from;
+    bool is_on_screen; /* False if a shell command prints the view. */
+    /* For the help: the keys that do not apply to the view from which it was opened. */
+    bool is_key_dimmed[INPUT_COUNT];
     /* Memory that the view's load() function allocates for its table rows; freed on every
      * reload. */
     void *extra;
@@ -173,18 +175,40 @@ struct view {
     const struct grammar *grammar;  /* The commands that the help view lists; borrowed. */
 };
 
-/* Which partitions get a preferred leader election when the user presses `e` on a table row. */
-enum view_elects {
-    VIEW_ELECTS_NONE,
-    /* Elect a leader for the selected partition only. Views with this value also support the
-     * reassign key (`m`). */
-    VIEW_ELECTS_PARTITION,
-    VIEW_ELECTS_TOPIC,  /* All partitions of the selected topic. */
-    VIEW_ELECTS_BROKER, /* All partitions whose preferred leader is the selected broker. */
-    VIEW_ELECTS_ALL
+/* Where the rows of a view come from. The application supplies each source. */
+enum view_source {
+    SOURCE_SNAPSHOT,
+    SOURCE_HISTORY,       /* The snapshot's events, for the range in view_target.events. */
+    SOURCE_RECORDS,       /* view.records or view.message */
+    SOURCE_RECORD_SCHEMA, /* view.schema */
+    SOURCE_REGISTRY,      /* view.registry */
+    SOURCE_JOURNAL,       /* view.history */
+    SOURCE_CONTEXTS,      /* view.contexts */
+    SOURCE_GRAMMAR        /* view.grammar and the key table; the rows depend on the filter. */
 };
 
-/* The client that the quota key limits, or NULL, and the traffic to limit. */
+/* What the pane below the table shows. */
+enum view_pane {
+    PANE_NONE,
+    PANE_OPENED_VIEW, /* The view that Enter opens. It needs only data that is polled already. */
+    PANE_FULL_VALUE,  /* The second column, if the table truncates it. */
+    PANE_BROKER_LIST, /* It takes the rows that `details` leaves. */
+    PANE_BROKER,
+    PANE_GROUP,
+    PANE_RECORD,
+    PANE_REPLICAS,
+    PANE_ACCESS,
+    PANE_PARTITION /* The keys and replicas of the view's own partition. */
+};
+
+/* A value of a connector that a row shows, and the verb of the command that sets it. */
+struct view_assignment {
+    const char *verb;
+    const char *name;
+    const char *value;
+};
+
+/* The client that a new quota would limit, or NULL, and the traffic to limit. */
 struct view_quota {
     const struct model_client *client;
     enum client_measure measure;
@@ -208,22 +232,17 @@ struct view_ops {
     unsigned parts;
     /* The kind of cluster data (such as groups or log directories) that the table lists. */
     enum model_part_id rows_from;
-    /* True if each table row is a partition, identified by topic name and partition number. */
-    bool row_partitions;
-    bool row_groups; /* True if each table row is a consumer group, identified by its group id. */
-    enum view_elects elects;
-    bool has_settings; /* The `d` key shows the settings of the row's topic, group or broker. */
-    /* True if the user can delete the selected topic or group, or unregister the selected
-     * broker. */
-    bool deletes;
-    const char *add_command; /* The text with which `+` opens the prompt, or NULL. */
-    bool shows_changes;      /* The view displays the journal. */
-    bool shows_records;      /* The view displays records. */
-    bool resets;             /* The `o` key resets the offsets of the row's group. */
+    enum view_source source;
+    enum object_kind rows;   /* The kind of object that the id of each row names. */
+    enum object_kind object; /* The kind of the one object that the whole view describes. */
+    /* Corrects the kind, name and number of o->row's object where rows are mixed. May be NULL. */
+    void (*identify_row)(struct object *o);
+    /* The tab to which the view belongs. By default it is that from which the view was opened. */
+    enum view_id tab;
+    enum view_pane pane;
     /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
      * non-NULL, except in views that need no cluster data. */
     void (*load)(struct view *v);
-    bool shows_registry; /* load() reads v->registry instead of a snapshot. */
     /* Asks v->registry for the details of a visible row. May be NULL. */
     void (*request_row)(struct view *v, const struct row *row);
     /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
@@ -239,13 +258,15 @@ struct view_ops {
     void (*head)(const struct view *v, struct view_head *h);
     /* Adds a title and lines about a row or, if that is NULL, about the whole view. May be NULL. */
     void (*details)(const struct view *v, const struct row *row, struct view_head *h);
-    int detail_rows;    /* If set, only the screen shows details: those of a row, in this height. */
-    bool shows_brokers; /* The list of brokers takes the rows that the details leave. */
-    /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
+    int detail_rows; /* If set, only the screen shows details: those of a row, in this height. */
+    /* Returns what a new quota would limit. A view needs it if it has an OBJECT_CLIENT. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
-    /* Appends the command with which the reassign key opens the prompt, or returns false if the row
-     * has none. May be NULL. */
-    bool (*suggest_move)(const struct row *row, char out[TEXT_MAX]);
+    /* Appends the brokers to which the row's partition should move, or returns false. May be NULL.
+     */
+    bool (*suggest_replicas)(const struct row *row, char out[TEXT_MAX]);
+    /* Fills `out` if the row shows a value that can be edited. May be NULL. */
+    void (*find_assignment)(const struct view *v, const struct row *row,
+                            struct view_assignment *out);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
@@ -260,16 +281,9 @@ VIEW_TABLE(X)
 #undef X
 
 const struct view_ops *view_ops_of(enum view_id id);
-/* Returns true if the key's operation is available in this view. */
-bool view_supports_key(const struct view_ops *ops, enum input input);
-/* Returns true if the keyboard shortcut `input` works only in some views, rather than
- * everywhere. */
-bool view_is_specific_key(enum input input);
 /* Returns text for the manual page that names the Kafka APIs and ACLs needed to fetch one kind of
  * cluster data. */
 const char *view_required_acls(enum model_part_id part);
-/* Returns true for the views of one group, from VIEW_GROUP to VIEW_GROUP_TOPOLOGY. */
-bool view_is_of_group(enum view_id id);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
 enum view_id view_id_of(const struct view_ops *ops);
@@ -292,8 +306,6 @@ enum err view_filter(struct view *v, const char *expression, struct err_text *te
 void view_read_changes(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */
 const struct model_transaction *view_blocking_transaction(const struct view *v);
-/* Returns the events view of the selected broker, topic, partition or group in `to`, or false. */
-bool view_select_events(const struct view *v, struct view_target *to);
 /* Returns the view's key sample, or NULL if there is none or the view shows a recording. */
 const struct key_summary *view_key_summary(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
@@ -328,6 +340,7 @@ enum style view_severity_style(enum model_health severity);
 /* Like view_severity_style, for a cause, whose severity OK means a notice. */
 enum style view_cause_style(enum model_health severity);
 enum style view_fault_style(enum model_fault fault);
+bool view_opens_rows(const struct view *v);
 /* Stores the view that Enter opens on `row` in `to`, or returns false if the row has none. */
 bool view_open_row(const struct view *v, const struct row *row, struct view_target *to);
 /* Returns the settings that a configs or loggers view shows, or NULL. v->model must be set. */

@@ -147,24 +147,31 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     return true;
 }
 
-static bool suggest_move(const struct row *row, char out[TEXT_MAX])
+static bool suggest_replicas(const struct row *row, char out[TEXT_MAX])
 {
     const struct outage_partition_risk *p = partition_of(row);
     if (p == NULL || p->replica_count == 0) {
         return false;
     }
-    text_add(out, "partition reassign %s%s-%d ", row->id.name[0] == '-' ? "-- " : "", row->id.name,
-             (int)row->id.number);
     outage_ids_text(p->replicas, p->replica_count, out);
     return true;
 }
 
+static void identify_row(struct object *o)
+{
+    o->kind = o->number == GROUP_ROW         ? OBJECT_GROUP
+              : o->number == TRANSACTION_ROW ? OBJECT_TRANSACTION
+                                             : OBJECT_PARTITION;
+}
+
 const struct view_ops view_what_if = {
     .name = "what-if",
+    .tab = VIEW_BROKERS,
+    .identify_row = identify_row,
     VIEW_COLUMNS(columns),
     .parts = OUTAGE_REPORT_PARTS,
     .load = load,
     .head = head,
     .open = open_row,
-    .suggest_move = suggest_move,
+    .suggest_replicas = suggest_replicas,
 };

@@ -5,7 +5,7 @@ unit_test(test_console_formatting_and_prompt
   USES console_app console_ui console_views console_term console_model base)
 
 foreach(test test_console_screens test_console_overview test_console_record_views test_console_broker_safe_to_stop
-        test_console_mouse_and_chrome test_console_layout test_console_finder)
+        test_console_mouse_and_chrome test_console_layout test_console_finder test_console_menu)
   unit_test(${test}
     SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
     USES console_headless console_app console_ui console_views console_term console_model base)

@@ -125,10 +125,10 @@ static void test_what_if_for_marked_brokers_or_a_rack(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("2jF");
+    keys("2jawhat\n");
     assert_true(shows("Not safe if node 2 fails"));
     assert_true(shows("under-min-isr"));
-    keys("2g  F");
+    keys("2g  awhat\n");
     assert_true(shows("Not safe if nodes 1,2 fail"));
     keys(":cluster what-if --rack a\n");
     assert_true(shows("if node 1 fails"));

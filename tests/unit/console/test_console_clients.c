@@ -144,7 +144,7 @@ static void test_rates_are_merged_across_brokers(void **state)
         assert_int_equal(all->omitted.milli[CLIENT_REQUESTS], 7000);
     }
     assert_int_equal(client_tracker_since_ms(&tracker, 1), 118000);
-    keys("W");
+    keys(":clients\n");
     assert_true(shows("not listed"));
 }
 
@@ -218,8 +218,9 @@ static void test_the_remedy_of_a_flood_is_safe_to_paste(void **state)
     poll_twice();
     struct model_cause cause = {0};
     clients_describe_floods(ui.model, &cause);
-    assert_string_equal(cause.remedy, ": press Q on it, or run: barnabas quota set user=alice "
-                                      "client=price%20crawler request=LIMIT");
+    assert_string_equal(cause.remedy,
+                        ": press = on it in Clients, or run: barnabas quota set user=alice "
+                        "client=price%20crawler request=LIMIT");
     crawler->client_id = "a'b\"";
     poll_twice();
     cause.remedy[0] = '\0';
@@ -232,7 +233,7 @@ static void test_the_remedy_of_a_flood_is_safe_to_paste(void **state)
         poll_twice();
         cause.remedy[0] = '\0';
         clients_describe_floods(ui.model, &cause);
-        assert_string_equal(cause.remedy, ": press Q on it");
+        assert_string_equal(cause.remedy, ": press = on it in Clients");
     }
 }
 
@@ -291,9 +292,9 @@ static void test_the_quota_key_quotes_hostile_names(void **state)
     (void)state;
     add(1, "User:a b", "* produce=1\x1b[2J", 10, 1000);
     poll_twice();
-    keys("W");
+    keys(":clients\n");
     assert_false(shows("\x1b"));
-    keys("Q");
+    keys("=");
     assert_string_equal(ui.prompt.text,
                         "quota set user=User%3Aa%20b client=%2A%20produce=1%1B[2J produce=");
     keys("\x1b");
@@ -301,7 +302,7 @@ static void test_the_quota_key_quotes_hostile_names(void **state)
     char *name = memset(arena_alloc(&arena, 1001), 'x', 1000);
     brokers[0].clients[0].client_id = name;
     poll_twice();
-    keys("Q");
+    keys("=");
     assert_false(ui.prompt.open);
     assert_true(shows("too long"));
 }
@@ -317,7 +318,7 @@ static void test_printed_list_with_misleading_ids(void **state)
     add(1, "alice", "(other ids)", 20, 1000);
     add(1, "alice", NULL, 10, 1000);
     poll_twice();
-    keys("W");
+    keys(":clients\n");
     table_print(&ui_view(&ui)->table, to);
     fclose(to);
     assert_non_null(strstr(text, long_id));
@@ -351,7 +352,7 @@ static void test_a_partition_shows_its_writers_keys_and_replicas(void **state)
     /* Apache Kafka reports no clients. */
     ui_show(&ui, model);
     assert_true(shows("does not report its clients") && shows("producer 70"));
-    keys("W");
+    keys(":clients\n");
     assert_true(shows("members of consumer groups"));
     assert_true(ui_view(&ui)->table.row_count > 0);
 }

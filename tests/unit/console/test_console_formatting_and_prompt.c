@@ -160,7 +160,7 @@ static void test_every_input_has_a_key(void **state)
     (void)state;
     int count = 0;
     const struct key_binding *table = keys_table(&count);
-    for (int input = INPUT_UP; input <= INPUT_QUIT; input++) {
+    for (int input = INPUT_UP; input < INPUT_COUNT; input++) {
         bool bound = false;
         for (int i = 0; i < count; i++) {
             bound |= (int)table[i].input == input;

@@ -319,14 +319,14 @@ static void test_view_shows_a_recorded_report(void **state)
     poll_after(0);
     show_recorded(model);
     check("healing-overview");
-    keys("h");
+    keys(":healing describe\n");
     check("healing");
     const struct model *redacted = redact(model, (const uint8_t[REDACT_SALT_BYTES]){0});
     show_recorded(redacted);
     model_unref(redacted);
     assert_false(shows("orders"));
-    keys("jY");
-    assert_int_equal(ui.action.state, ACTION_CHECKING);
+    keys("jaaccept\n");
+    assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_int_equal(ui.action.plan.healing->trigger, HEALING_RACK);
     assert_int_equal(mismatches, 0);
 }
@@ -340,7 +340,7 @@ static void test_values_out_of_range_are_shown_as_unknown(void **state)
     report.goals.count = 1;
     poll_after(0);
     show_recorded(model);
-    keys("h");
+    keys(":healing describe\n");
     assert_true(shows("unknown") || screen_rows(screen) < 15);
 }
 

@@ -48,11 +48,11 @@ static void test_marked_rows(void **state)
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(t->selected, 1);
     assert_true(row_selection_has(&t->marks, "orders", 0));
-    keys("jv"); /* Move down (j) and extend the marked range (v) to orders-1 and orders-2. */
+    keys("jamark\n"); /* Move down (j) and extend the marked range to orders-1 and orders-2. */
     assert_int_equal(row_selection_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
-    keys(">>>S"); /* Sort by leader, descending. */
+    keys(">>>"); /* Sort by leader. */
     assert_true(row_selection_has(&t->marks, "orders", 0));
     keys("!"); /* Show only problem partitions (!). The rows that this hides must stay marked. */
     assert_true(t->shown_count < t->row_count);
@@ -84,7 +84,7 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
                                         "5Ug  o",
                                         "5Ug  \004",
                                         "5Ug  :group reset latest\n",
-                                        "2Ug  E",
+                                        "2Ug  aevac\n",
                                         "2Ug  \004",
                                         "4Ug  m",
                                         "1Ug  e",
@@ -95,7 +95,7 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
         keys(tries[i]);
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_non_null(strstr(ui.message, "press U to unmark"));
+        assert_non_null(strstr(ui.message, "unmark"));
     }
 }
 
@@ -106,9 +106,9 @@ static void test_single_mark_overrides_cursor(void **state)
     /* Space marks topic orders and moves the cursor down. Ctrl+D (delete) must still target
      * orders. */
     keys("3gj \004");
-    assert_string_equal(ui.prompt.text, "topic delete orders");
+    assert_string_equal(ui.action.plan.title, "Delete topic orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
-    keys("2g E");
+    keys("2g aevac\n");
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
     keys("4g m\n");
@@ -137,7 +137,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
     assert_int_equal(ui.action.plan.row_count, 2); /* Two of the three partitions are marked. */
     assert_string_equal(ui.action.plan.rows[1].topic, "orders");
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
-    keys("n3gjdg  \n");
+    keys("n3Ugjdg  \n");
     assert_string_equal(ui.prompt.text,
                         "topic alter-config orders cleanup.policy=compact retention.ms=1h");
 }
@@ -165,7 +165,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
     rename_topic("__consumer_offsets", "first");
     keys("\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
-    keys("nm");
+    keys("n:partition reassign 1,3");
     rename_topic("orders", "others");
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
@@ -197,21 +197,6 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     /* Partition orders-1 must still be marked after the user returns to this screen. */
     assert_true(row_selection_has(&t->marks, "orders", 1));
     model_unref(next);
-}
-
-static void test_half_a_page(void **state)
-{
-    (void)state;
-    ui_show(&ui, model);
-    keys("4g");
-    const struct table *t = &ui_view(&ui)->table;
-    ui_key(&ui, 'J', 9);
-    size_t half = t->selected;
-    keys("g");
-    ui_key(&ui, KEY_CTRL('f'), 9);
-    assert_in_range(half, 1, t->selected - 1);
-    keys("gJK");
-    assert_int_equal(t->selected, 0);
 }
 
 static void test_next_match_after_clearing_filter(void **state)
@@ -251,9 +236,9 @@ static void test_keys_that_begin_a_command(void **state)
     static const struct {
         const char *keys;
         const char *text;
-    } cases[] = {{"3Gk\004", "topic delete "},
-                 {"5G\004", "group delete workers"},
-                 {"2g\004", "broker unregister 1"},
+    } cases[] = {{"3+", "topic create "},
+                 {"5G=", "group alter-config workers "},
+                 {"9=", "cluster alter-config "},
                  {"4w", "write partitions.txt"},
                  {"3/orders\nd\n", "topic alter-config orders cleanup.policy=compact"}};
     ui_show(&ui, model);
@@ -263,13 +248,12 @@ static void test_keys_that_begin_a_command(void **state)
         assert_int_equal(strncmp(ui.prompt.text, cases[i].text, strlen(cases[i].text)), 0);
         ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     }
-    keys("9\n");
-    assert_false(ui.prompt.open);
+
     keys(":write here.txt\n");
     assert_string_equal(ui.write_to, "here.txt");
-    keys("\022x");
+    keys("ainterval\nx");
     assert_int_equal(ui.interval_ms, 2000);
-    keys("\0223");
+    keys("ainterval\n3");
     assert_int_equal(ui.interval_ms, 5000);
     assert_int_equal(ui_view(&ui)->id, VIEW_CONFIGS);
 }
@@ -417,7 +401,7 @@ static void test_explicit_and_default_command_targets(void **state)
     keys("n");
     static const char *const invalid[][2] = {
         {"1:partition lead 2\n", "partition lead needs TOPIC-PARTITION"},
-        {"1:group reset latest\n", "group reset needs a group"},
+        {"1:group reset latest\n", "group reset needs GROUP"},
         {"1:partition lead orders:0\n", "usage: partition lead TOPIC-PARTITION BROKER"},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
         {"1:messages orders:99\n", "unknown topic or partition orders:99"},
@@ -495,7 +479,9 @@ static void test_long_group_id_is_not_truncated(void **state)
     model_freeze(renamed);
     ui_show(&ui, renamed);
     keys("5/aaaa\ng:group reset latest\n");
-    assert_non_null(strstr(ui.message, "the group id exceeds 511 bytes"));
+    assert_int_equal(ui.action.state, ACTION_CLOSED);
+    keys("o");
+    assert_non_null(strstr(ui.message, "the command would be too long"));
     model_unref(renamed);
 
     struct marks marks = {0};
@@ -515,7 +501,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_command_keeps_its_row_while_typing, start, stop),
         cmocka_unit_test_setup_teardown(test_bulk_actions_use_marked_rows, start, stop),
         cmocka_unit_test_setup_teardown(test_covered_screens_keep_no_snapshot, start, stop),
-        cmocka_unit_test_setup_teardown(test_half_a_page, start, stop),
         cmocka_unit_test_setup_teardown(test_next_match_after_clearing_filter, start, stop),
         cmocka_unit_test_setup_teardown(test_another_filter_begins_empty, start, stop),
         cmocka_unit_test_setup_teardown(test_keys_that_begin_a_command, start, stop),

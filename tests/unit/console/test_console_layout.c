@@ -112,7 +112,7 @@ static void test_the_help_is_short_and_leads_to_every_entry(void **state)
     ui_show(&ui, model);
     keys("2?");
     assert_in_range(ui_view(&ui)->table.row_count, 15, 25);
-    assert_true(shows("move leadership off"));
+    assert_true(shows("a menu"));
     keys("/unregister\n");
     assert_true(shows(":broker unregister"));
     keys("\033G\n");

@@ -58,14 +58,18 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
                 {"5 Groups", VIEW_GROUPS},
                 {"6 Quorum", VIEW_QUORUM},
                 {"7 Events", VIEW_EVENTS},
-                {"more >", VIEW_REASSIGNMENTS},
+                {"Tab >", VIEW_REASSIGNMENTS},
                 {"9 Configs", VIEW_CONFIGS},
                 {"8 Reassignments", VIEW_REASSIGNMENTS},
                 {"0 Log dirs", VIEW_LOG_DIRS},
-                {"W Clients", VIEW_CLIENTS},
-                {"T Transactions", VIEW_TRANSACTIONS},
-                {"u Security", VIEW_USERS},
+                {"Clients", VIEW_CLIENTS},
+                {"Transactions", VIEW_TRANSACTIONS},
+                {"Healing", VIEW_HEALING},
+                {"Tab >", VIEW_BACKUPS},
+                {"Changes", VIEW_CHANGES},
+                {"Security", VIEW_USERS},
                 {"Quotas", VIEW_QUOTAS},
+                {"<  B", VIEW_HEALING},
                 {"< 8", VIEW_EVENTS},
                 {"1 Overview", VIEW_OVERVIEW}};
     ui_show(&ui, model);
@@ -220,7 +224,7 @@ static void test_ctrl_u_keeps_the_command(void **state)
     keys("4m");
     press(KEY_CTRL('u'));
     keys("3,1");
-    assert_string_equal(ui.prompt.text, "partition reassign 3,1");
+    assert_string_equal(ui.prompt.text, "partition reassign orders-0 3,1");
     press(KEY_CTRL('u'));
     press(KEY_CTRL('u'));
     assert_string_equal(ui.prompt.text, "");

@@ -49,6 +49,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
     for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
         assert_int_equal(visited[id], id != VIEW_CONNECTORS); /* It has no Connect cluster. */
     }
+    assert_true(visited[VIEW_HEALING] && visited[VIEW_BACKUPS] && visited[VIEW_CHANGES]);
     keys("9");
     press(KEY_CODE_BACKTAB);
     assert_int_equal(ui_view(&ui)->id, VIEW_REASSIGNMENTS);
@@ -95,7 +96,7 @@ static void test_screens_keep_cursor_and_filter(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("2j12E");
+    keys("2j12aevac\n");
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 2");
     keys("n");
     keys("3/ord\n-----3");
@@ -144,7 +145,7 @@ static void test_pane_has_a_row_per_replica(void **state)
     assert_line(" 2 .*follower +yes +150 +0 .*caught up +14.6 KiB");
     assert_line(" 3 .*leader +yes +150 +broker down");
     assert_line(" 1 .*follower +no +90 +60 .*read 9s ago");
-    keys("D");
+    keys("adetail\n");
     assert_false(shows("Replicas of"));
 }
 
@@ -234,8 +235,9 @@ static void test_completion_follows_the_argument(void **state)
     static const char *const cases[][2] = {
         {"1:group reset \t", "group reset audit"},
         {"1:group reset audit \t \t", "group reset audit earliest orders"},
-        {"5o\t \t", "group reset earliest orders"},
-        {"5ow\t l\t", "group reset workers latest"},
+        {"5o\t \t", "group reset audit earliest orders"},
+        {"5:group reset \t \t", "group reset earliest orders"},
+        {"5:group reset w\t l\t", "group reset workers latest"},
         {"1:partition lead \t \t\t", "partition lead orders-0 2"},
         {"4:partition lead \t", "partition lead 1"},
         {"1:topic del\t o\t", "topic delete orders"},

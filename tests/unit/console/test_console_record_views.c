@@ -50,9 +50,9 @@ static void test_republish_requires_a_drawn_preview(void **state)
     ui_show(&ui, model);
     keys("4g\nt");
     read_messages();
-    keys("R");
-    assert_true(shows("select a record"));
-    for (const char *key = "kR\ny"; *key != '\0'; key++) {
+    keys("arep\n");
+    assert_true(shows("it is a transaction marker"));
+    for (const char *key = "karep\n\ny"; *key != '\0'; key++) {
         ui_key(&ui, *key, screen_rows(screen));
     }
     assert_null(ui.outgoing);
@@ -89,7 +89,7 @@ static void test_start_position(void **state)
     struct view *v = ui_view(&ui);
     keys(":from soon\n");
     assert_true(shows(":from expects earliest, latest"));
-    keys("a-20\n");
+    keys("o-20\n");
     assert_int_equal(v->records->query.from.value, 20);
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
@@ -97,7 +97,7 @@ static void test_start_position(void **state)
     keys("-:quorum\n:messages\n");
     assert_true(shows("usage: topic tail TOPIC[-PARTITION]"));
     keys("f");
-    assert_true(shows("the f key works only in the messages view"));
+    assert_true(shows("f does not apply here; press a"));
     ui_show_recorded(&ui, model, 1, 2);
     keys("4g\nt"); /* Messages cannot be opened during playback. */
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);

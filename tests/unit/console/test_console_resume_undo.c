@@ -159,18 +159,18 @@ static void test_running_action_cannot_be_undone(void **state)
     action_free(&running);
 }
 
-static void press_evacuate(struct ui *ui)
+static void type_keys(struct ui *ui, const char *keys)
 {
     const struct model *m = bulk_snapshot(&cluster);
     ui_show(ui, m);
     model_unref(m);
     ui->journal = journal;
-    ui_key(ui, '2', 24);
-    ui_key(ui, 'E', 24);
+    for (; *keys != '\0'; keys++) {
+        ui_key(ui, *keys, 24);
+    }
 }
 
-/* Pressing E on a broker whose leaders were moved away offers to move them back. If another
- * operator has done that, E starts a new evacuation instead. */
+/* The menu returns a broker's leaders. If another operator has done that, it can evacuate again. */
 static void test_obsolete_evacuation_is_ignored(void **state)
 {
     struct ui ui;
@@ -178,12 +178,12 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     evacuate();
     run();
     ui_init(&ui, &command_table, "", 2000);
-    press_evacuate(&ui);
+    type_keys(&ui, "2areturn\n");
     assert_string_equal(ui.action.plan.title, "Undo: Evacuate the leaders of broker 1");
     ui_free(&ui);
     bulk_init(&cluster, 9);
     ui_init(&ui, &command_table, "", 2000);
-    press_evacuate(&ui);
+    type_keys(&ui, "2aevacuate\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_ptr_equal(ui.action.spec.ops, &action_evacuate);
     assert_true(ui.action.plan.possible);

@@ -74,7 +74,7 @@ static void test_golden(void **state)
     keys("2gje"); /* Preview an election for all partitions that prefer broker 2 as leader. */
     check("elect-many");
     keys("n");
-    keys("2gE");
+    keys("2gaevac\n");
     check("evacuate");
     keys("n");
     offer_resume();
@@ -129,7 +129,7 @@ static void test_request_rate_is_shown(void **state)
     m->request_rate_milli = 7500;
     model_freeze(m);
     ui_show(&ui, model);
-    ui_key(&ui, KEY_CTRL('r'), 24);
+    keys("ainterval\n");
     assert_false(shows("requests/s"));
     ui_show(&ui, m);
     assert_true(shows("console sends 7.5 requests/s") || screen_columns(screen) < 80);
@@ -261,7 +261,7 @@ static void test_playback(void **state)
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("4gje");
     assert_false(action_panel_is_open(&ui.panel, &ui.action));
-    assert_true(shows("disabled during playback"));
+    assert_true(shows("in playback"));
     keys("]");
     assert_int_equal(ui.step, 1);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
@@ -434,7 +434,7 @@ static void test_interrupted_change_is_offered(void **state)
     keys("c");
     assert_true(shows("postponed; use :change continue|undo|forget 20261123"));
     offer_resume();
-    assert_true(shows("r: resume   b: undo   c: forget"));
+    assert_true(shows("r: resume   u: undo   c: forget"));
     keys("c");
     assert_true(shows("20261123-065131-00 is not in the journal"));
     offer_resume();
@@ -445,8 +445,8 @@ static void test_interrupted_change_is_offered(void **state)
     assert_string_equal(ui.action.plan.title, "Restore an even share of leaders to broker 2");
     keys("n");
     journal_free(ui.journal);
-    keys(":broker evacuate x\n4E");
-    assert_true(shows("select a broker in the brokers view"));
+    keys(":broker evacuate x\n4:broker evacuate\n");
+    assert_true(shows("broker evacuate needs BROKER"));
 }
 
 static void test_a_read_only_console_changes_nothing(void **state)
@@ -456,7 +456,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
     ui_show(&ui, model);
     assert_true(shows("read-only"));
     static const char *const tries[] = {"4je",
-                                        "2gE",
+                                        "2gaevac\n",
                                         "4gj:partition reassign 1,3\n",
                                         ":change undo last\n",
                                         ":change continue x\n",
@@ -467,7 +467,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_true(shows("this console is read-only; actions are disabled"));
+        assert_true(shows("this console is read-only"));
         keys("g");
     }
 }
@@ -492,7 +492,7 @@ static void test_undrawn_preview_cannot_be_confirmed(void **state)
     assert_false(ui.quit);
     assert_true(shows("nothing was changed"));
     keys("5e");
-    assert_true(shows("to elect leaders, select a broker, topic, partition"));
+    assert_true(shows("e does not apply here; press a"));
 }
 
 /* If all planned partition changes fit in the dialog, all must be shown, even if the list was
@@ -501,7 +501,7 @@ static void test_all_changes_are_shown_if_they_fit(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("2gE");
+    keys("2gaevac\n");
     ui.panel.row_top = 1;
     assert_true(shows("orders-0 "));
     assert_true(shows("offsets-0  leader 1 -> 2"));

@@ -1,0 +1,345 @@
+/* Tests the menu and the keys against the tables of views, row actions, commands and keys. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+
+#include "console/actions/journal/journal.h"
+#include "console/app/command_table.h"
+#include "console/model/backup.h"
+#include "console/model/connect.h"
+#include "console/model/damage.h"
+#include "console/model/healing.h"
+#include "console/model/security.h"
+#include "console/model/set_aside_report.h"
+#include "console/model/transactions.h"
+#include "console/ui/row_actions.h"
+#include "console/ui/ui_internal.h"
+#include "tests/console/driver/headless_screen.h"
+#include "tests/unit/console/screen_fixture.h"
+
+enum { MAX_ROWS = 512 };
+#define CHANGE_ID "20260101-000000-1"
+
+static struct journal *journal;
+
+static void press(int key)
+{
+    ui_key(&ui, key, screen_rows(screen));
+}
+
+static void show(struct model *draft)
+{
+    model_freeze(draft);
+    ui_show(&ui, draft);
+    model_unref(draft);
+}
+
+static void test_the_first_help_page_shows_all_of_at_most_25_letters(UNUSED void **state)
+{
+    int count = 0;
+    int letters = 0;
+    const struct key_binding *table = keys_table(&count);
+    ui_show(&ui, model);
+    keys("?");
+    FOR_EACH(b, table, count) {
+        FOR_EACH(key, b->keys, ARRAY_LENGTH(b->keys)) {
+            if (*key < 128 && isalpha(*key)) {
+                letters++;
+                assert_true(shows(TEXT_FORMAT(" %c %s", *key, b->label)));
+            }
+        }
+        assert_true(b->input < INPUT_FIRST_OF_OBJECT || b->input == INPUT_DELETE ||
+                    b->keys[0] > ' ');
+    }
+    assert_in_range(letters, 20, 25);
+}
+
+static void test_a_key_has_one_meaning_for_each_kind(UNUSED void **state)
+{
+    unsigned kinds[INPUT_COUNT] = {0};
+    for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+        assert_true(a->input == INPUT_NONE || (kinds[a->input] & a->kinds) == 0);
+        kinds[a->input] |= a->kinds;
+    }
+    for (int input = INPUT_FIRST_OF_OBJECT; input < INPUT_COUNT; input++) {
+        assert_int_not_equal(kinds[input], 0);
+    }
+}
+
+/* Shows the fixture with a reassignment, a restore, a connector and a streams group that a
+ * transaction blocks. */
+static void show_busy_cluster(void)
+{
+    static struct model_transaction transaction = {"payments", .producer_id = 7,
+                                                   .state = "Ongoing"};
+    static struct model_goal goal = {
+        .trigger = HEALING_RACK, .broker = MODEL_NO_BROKER, .state = HEALING_GOAL_PROPOSED};
+    static struct model_healing healing = {
+        .state = HEALING_PAUSED, .goals = &goal, .goal_count = 1};
+    static struct model_restore restore = {"orders", .key_prefix = "", .cluster_id = ""};
+    static struct model_connector connector = {.id = "orders", .type = "sink"};
+    static struct model_connect connect = {.connectors = &connector, .connector_count = 1};
+    static struct model_backlog backlog = {.producer_id = 7};
+    struct model *m = model_copy(model);
+    struct model_group *g = model_find_group(m, "workers");
+    model_find_partition(m, "orders", 0)->replicas[1].adding = true;
+    model_freeze(m);
+    m->transactions = (struct model_transactions){&transaction, .count = 1};
+    m->restores = &restore;
+    m->restore_count = 1;
+    m->connect = &connect;
+    m->healing = &healing;
+    g->type = "streams";
+    for (struct model_offset *o = g->offsets; o < g->offsets + g->offset_count; o++) {
+        o->progress = MODEL_BLOCKED;
+        o->stable_offset = backlog.next_offset = o->committed = 1;
+        o->backlog = &backlog;
+    }
+    ui_show(&ui, m);
+    model_unref(m);
+}
+
+static const struct message record = {.key.raw = {NULL, -1}, .value.raw = {NULL, -1}};
+
+/* Gives an empty view a row of its kind, since the fixture has no object of many kinds. */
+static void add_sample_row(struct view *v)
+{
+    static const struct damaged_range range = {.topic = "orders"};
+    static const struct set_aside_entry item = {.id = "5f0c21ab", .topic = "gone"};
+    static const struct security_entry acl = {.name = "acl allow User:alice Read topic:orders"};
+    static const struct security_entry quota = {.name = "quota user=alice producer_byte_rate"};
+    static const struct security_entry rule = {
+        .name = "policy a* total.topics", .value = "4", .quota = "total.topics", .prefix = "a"};
+    static const struct {
+        enum object_kind kind;
+        const char *name;
+        const void *item;
+    } samples[] = {{OBJECT_DAMAGE, "orders", &range}, {OBJECT_SET_ASIDE, "gone", &item},
+                   {OBJECT_ACL, "acl", &acl},         {OBJECT_QUOTA, "quota", &quota},
+                   {OBJECT_POLICY, "rule", &rule},    {OBJECT_RECORD, "", &record},
+
+                   {OBJECT_CHANGE, CHANGE_ID, NULL},  {OBJECT_USER, "User:alice", NULL},
+                   {OBJECT_TOKEN, "token1", NULL},    {OBJECT_CONTEXT, "prod", NULL},
+                   {OBJECT_LOGGER, "root", NULL},     {OBJECT_FEATURE, "group.version", NULL},
+                   {OBJECT_REPLICA, "orders", NULL},  {OBJECT_BACKUP, "orders", NULL}};
+    int at = FIND_INDEX(i, ARRAY_LENGTH(samples), samples[i].kind == v->ops->rows);
+    if (at >= 0 && v->table.row_count == 0) {
+        table_begin(&v->table);
+        table_add(&v->table, (struct row){{samples[at].name, 1}, samples[at].item, model->brokers});
+        table_end(&v->table);
+    }
+}
+
+/* Starts a new console on the view. `owner` is the kind whose settings a view of settings shows. */
+static void open_view(enum view_id id, enum object_kind owner)
+{
+    const struct view_ops *ops = view_ops_of(id);
+    enum object_kind kind =
+        (ops->rows & (OBJECT_SETTING | OBJECT_LOGGER)) != 0 ? owner : ops->object;
+    const char *name = kind == OBJECT_GROUP       ? "workers"
+                       : kind == OBJECT_CHANGE    ? CHANGE_ID
+                       : kind == OBJECT_DIRECTORY ? "/a"
+                                                  : "orders";
+    struct view_target to =
+        VIEW_TARGET(id, .nodes = "1", .message = ops->rows == OBJECT_RECORD ? NULL : &record);
+    object_limit_target(&(struct object){kind, name, .number = 1}, &to);
+    ui_free(&ui);
+    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
+    ui.journal = journal;
+    show_busy_cluster();
+    view_stack_push(&ui, &to);
+    add_sample_row(ui_view(&ui));
+    if (ops->rows == OBJECT_TOPIC || ops->rows == OBJECT_BACKUP) {
+        keys("/orders\n");
+    }
+}
+
+/* Opens the menu and moves down to the action. Returns false if the menu does not have it. */
+static bool select_entry(const struct row_action *a)
+{
+    keys("a");
+    for (const struct row_action *last = NULL; ui.menu.selected != a && ui.menu.selected != last;) {
+        last = ui.menu.selected;
+        press(KEY_CODE_DOWN);
+    }
+    return ui.menu.selected == a;
+}
+
+static const struct command *resolve(const char *line)
+{
+    struct command_words w;
+    struct command_call call;
+    command_split(line, &w);
+    assert_true(command_resolve(&command_table, w.words, w.count, &call));
+    return call.command;
+}
+
+/* Presses Enter, and returns true if the action's prompt, preview or view appears. */
+static bool choose_entry(const struct row_action *a)
+{
+    const struct command *c = a->line != NULL ? resolve(a->line) : NULL;
+    keys("\n");
+    if (ui.picker.open) {
+        keys("\n");
+    }
+    if (ui.prompt.open) {
+        return resolve(ui.prompt.text) == c;
+    }
+    if (c != NULL && c->action != NULL) {
+        /* The journal is empty here. test_undo.py previews the undo of a real change. */
+        return ui.action.state == ACTION_PREVIEW || strstr(ui.message, "journal") != NULL;
+    }
+    if (c != NULL && c->view != NULL) {
+        return ui_view(&ui)->ops == c->view;
+    }
+    if (c != NULL && c->prompt_view != NULL) {
+        return ui_view(&ui)->ops == c->prompt_view;
+    }
+    return ui.message[0] == '\0' || ui.message_style != STYLE_WARNING;
+}
+
+static bool reach(const struct row_action *a)
+{
+    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
+        const struct view_ops *ops = view_ops_of(id);
+        if ((a->kinds & (ops->rows | ops->object | OBJECT_SCREEN)) != 0) {
+            open_view(id, ops->rows == OBJECT_LOGGER ? OBJECT_BROKER : OBJECT_TOPIC);
+            assert_true(select_entry(a));
+            if (choose_entry(a)) {
+                return true;
+            }
+        }
+    }
+    print_error("no menu leads to \"%s\": %s\n", a->label, ui.message);
+    return false;
+}
+
+static void test_a_menu_leads_to_every_action(UNUSED void **state)
+{
+    bool is_reached[MAX_ROWS] = {false};
+    int missing = 0;
+    for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+        missing += !reach(a);
+        if (a->line != NULL) {
+            is_reached[resolve(a->line) - command_table.commands] = true;
+        }
+    }
+    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        if (c->action != NULL && !is_reached[c - command_table.commands]) {
+            print_error("%s has no row in row_actions.c\n", c->name);
+            missing++;
+        }
+    }
+    assert_int_equal(missing, 0);
+}
+
+/* No entry may assume a snapshot, a row or a single row. */
+static void test_every_entry_works_in_every_state_of_a_list(UNUSED void **state)
+{
+    static const char *const preparations[] = {NULL, "/no such row\n", "  "};
+    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
+        const struct view_ops *ops = view_ops_of(id);
+        for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+            FOR_EACH(typed, preparations, (a->kinds & (ops->rows | ops->object)) != 0 ? 3 : 0) {
+                open_view(id, OBJECT_BROKER);
+                view_show(ui_view(&ui), *typed != NULL ? ui.model : NULL);
+                keys(text_or(*typed, ""));
+                assert_true(select_entry(a));
+                keys("\n");
+                assert_false(ui.menu.open);
+                assert_true(*typed != NULL || ops->parts == 0 ||
+                            strstr(ui.message, "not responded"));
+            }
+        }
+    }
+}
+
+static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
+{
+    struct model *kafka = model_copy(model);
+    kafka->parts[MODEL_HEALING].is_unsupported = true;
+    show(kafka);
+    keys("4a");
+    assert_true(shows("(no reassignment in progress)"));
+    keys("\0333aundel");
+    assert_true(shows("(not in Apache Kafka)"));
+    keys("\0332  a");
+    assert_true(shows("Actions for 2 marked rows") && shows("(several rows"));
+    keys("\n");
+    assert_string_equal(ui.message, "cannot drain: several rows are marked; U unmarks them");
+    ui_show_recorded(&ui, model, 1, 2);
+    keys("Ua");
+    assert_true(shows("(in playback"));
+    ui.read_only = true;
+    assert_true(shows("(this console is"));
+    keys("\n");
+    assert_int_equal(ui.action.state, ACTION_CLOSED);
+}
+
+static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("4O");
+    assert_true(shows("O is not bound; press a") && shows("a menu  : find"));
+    keys("a");
+    assert_false(shows("title and tabs"));
+    press(KEY_CODE_END);
+    assert_true(shows("title and tabs"));
+    ui_mouse(&ui, screen, (struct mouse_event){MOUSE_CLICK, screen_rows(screen) - 3, 10});
+    assert_true(ui.hide_title);
+    keys("azz\n");
+    assert_true(shows("none matches"));
+    keys("\177\177m\n");
+    assert_string_equal(ui.prompt.text, "partition reassign orders-0 1,2,3");
+    keys("\033aL");
+    assert_true(ui.picker.open);
+}
+
+static void test_the_menu_never_passes_to_another_row(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("3jadelete");
+    struct model *m = model_copy(model);
+    model_find_topic(m, "orders")->name = "others";
+    show(m);
+    keys("\n");
+    assert_string_equal(ui.message, "cannot delete the topic: no row is selected");
+}
+
+static void test_a_name_is_never_an_option(UNUSED void **state)
+{
+    struct model *m = model_copy(model);
+    m->groups[0].group = "--dry-run 'x";
+    show(m);
+    keys("5/dry\n\004");
+    assert_string_equal(ui.action.spec.group, "--dry-run 'x");
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+    const struct CMUnitTest tables[] = {
+        TEST(test_the_first_help_page_shows_all_of_at_most_25_letters),
+        TEST(test_a_key_has_one_meaning_for_each_kind),
+        TEST(test_a_menu_leads_to_every_action),
+        TEST(test_every_entry_works_in_every_state_of_a_list),
+        TEST(test_the_menu_never_passes_to_another_row),
+        TEST(test_a_name_is_never_an_option),
+    };
+    const struct CMUnitTest screens[] = {
+        TEST(test_an_unavailable_entry_gives_the_reason),
+        TEST(test_the_menu_scrolls_and_takes_clicks_and_shortcuts),
+    };
+    setenv("XDG_STATE_HOME", "/nonexistent", 1);
+    journal = journal_new();
+    screen = screen_open_headless(THEME_MONO, 24, 80);
+    int failed = cmocka_run_group_tests(tables, NULL, NULL);
+    failed += cmocka_run_group_tests(screens, NULL, NULL);
+    screen_close(screen);
+    screen = screen_open_headless(THEME_MONO, UI_MIN_ROWS, UI_MIN_COLUMNS);
+    failed += cmocka_run_group_tests(screens, NULL, NULL);
+    screen_close(screen);
+    journal_free(journal);
+    return failed;
+}
