@@ -288,7 +288,7 @@ static void man_files(struct bytes *to)
         "Entries also go to syslog");
     man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
              "the plan of each change, saved before it starts so that an interrupted change can be "
-             "resumed or undone");
+             "continued or undone");
     man_term(to, "$XDG_STATE_HOME/barnabas/muted-groups.json", "the muted groups of each cluster");
     man_term(to, "$XDG_STATE_HOME/barnabas/history/",
              "the cluster state recorded during the last hour, up to 64 MB, for playback; it "

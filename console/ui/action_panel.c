@@ -247,7 +247,7 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
         if (a->state == ACTION_RESUME_PROMPT) {
             text_add(add_line(&l, "", STYLE_WARNING),
                      "This action did not finish and may be partly applied.");
-            text_add(add_line(&l, "", STYLE_KEY), "r: resume   %sc: forget   Any other key: later",
+            text_add(add_line(&l, "", STYLE_KEY), "r: finish   %sc: forget   Any other key: later",
                      a->spec.entry->reversible ? "u: undo   " : "");
         } else if (a->state == ACTION_TYPING) {
             add_typing(&l, a);

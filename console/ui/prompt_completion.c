@@ -96,8 +96,9 @@ static void offer_object(const struct context *x, enum kind kind, const char *na
     int rank = rank_of(match, kind, "");
     if (match != NAME_MATCH_NONE && prompt_admit(x->choices, rank)) {
         LOCAL_ARENA(arena);
-        const char *text =
-            arena_printf(&arena, "%s describe %s", kind_names[kind], command_quote(&arena, name));
+        const char *text = arena_printf(&arena, "%s %s %s", kind_names[kind],
+                                        kind == KIND_BROKER ? "list-partitions" : "describe",
+                                        command_quote(&arena, name));
         prompt_offer(x->choices,
                      (struct prompt_choice){text, kind_names[kind], name, help, rank, true});
     }

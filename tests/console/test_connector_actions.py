@@ -315,6 +315,19 @@ class Actions(unittest.TestCase):
         self.source('table,database')
         self.refuse('reset-offsets a', 'cannot reach')
 
+    def test_several_from_the_menu(self):
+        sinks = self.sinks('a b c')
+        self.connect.fail('b')
+        self.connect.fail('c')
+        terminal = Terminal('no_proxy=127.0.0.1 %s -b %s --connect-url %s' % (BARNABAS, broker.address, self.url))
+        self.addCleanup(terminal.close)
+        for keys, pattern in (([], 'help'), ([':connectors', 'Enter'], 'FAILED'), (['a', 'all failed', 'Enter'], 'y: apply'),
+                              (['y'], 'Done: Restart 2 failed'), (['Enter', 'g', 'Space', 'Space', 'a', 'stop', 'Enter'], 'y: apply'),
+                              (['y'], 'Done: Stop 2 connectors')):
+            terminal.keys(*keys)
+            terminal.expect(pattern)
+        self.assertEqual(sorted(sink.state for sink in sinks), ['RUNNING', 'STOPPED', 'STOPPED'])
+
     def test_keys_and_prompt(self):
         connector = self.sink('PAUSED')
         terminal = Terminal('no_proxy=127.0.0.1 %s -b %s --connect-url %s' % (BARNABAS, broker.address, self.url))

@@ -111,7 +111,7 @@ class Reassignment(unittest.TestCase):
 
         terminal = Terminal(shlex.join(self.command), 80, 24)
         self.addCleanup(terminal.close)
-        terminal.expect('^r: resume')
+        terminal.expect('^r: finish')
         terminal.keys('r')
         terminal.expect(r'^4 +■+·* \d.* ·+ 0 B +\d+ -> 0 ')
         terminal.keys('End')

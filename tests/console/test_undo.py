@@ -427,7 +427,7 @@ class History(unittest.TestCase):
         terminal.expect('^barnabas overview')
         for keys, expected in [([':change list', 'Enter'], r'Alter configs of topic t +done +yes +2 '),
                                (['Enter'], r'^segment.index.bytes +none +4096'),
-                               (['a', 'continue', 'Enter'], 'cannot be resumed'),
+                               (['a', 'continue', 'Enter'], 'cannot be continued'),
                                (['u'], r'segment.jitter.ms +left out: it has changed since, from 5 to 9'),
                                (['y'], r'^Partly undone: 1 restored, 1 left out'),
                                (['Space'], r'^status: partly undone'),

@@ -190,7 +190,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
                 TEXT_SAFE(a->bootstrap));
 
     if (entry != NULL) {
-        text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
+        text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Continue");
     }
     if (a->spec.ops->query != NULL && a->query == NULL) {
         await_query(a, plan, m);

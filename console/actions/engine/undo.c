@@ -165,7 +165,7 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     } else if (!undo && entry->is_procedure) {
         err_set(text, "run this command in a shell: barnabas change continue %s", entry->id);
     } else if (!undo && (ops == NULL || ops->resume == NULL)) {
-        err_set(text, "action %s (%.200s) cannot be resumed from the journal; check its result",
+        err_set(text, "action %s (%.200s) cannot be continued from the journal; check its result",
                 entry->id, entry->title);
     } else {
         action_spec_init(spec, ops);

@@ -128,7 +128,7 @@ static void test_reset_cannot_be_resumed(void **state)
     r->reversible = true;
     r->phases = 1u << ACTION_PHASE_OFFSETS;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
-    assert_non_null(strstr(why.text, "cannot be resumed"));
+    assert_non_null(strstr(why.text, "cannot be continued"));
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     action_spec_free(&spec);
 }

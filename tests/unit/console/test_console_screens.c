@@ -434,7 +434,7 @@ static void test_interrupted_change_is_offered(void **state)
     keys("c");
     assert_true(shows("postponed; use :change continue|undo|forget 20261123"));
     offer_resume();
-    assert_true(shows("r: resume   u: undo   c: forget"));
+    assert_true(shows("r: finish   u: undo   c: forget"));
     keys("c");
     assert_true(shows("20261123-065131-00 is not in the journal"));
     offer_resume();
