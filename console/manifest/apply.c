@@ -260,6 +260,7 @@ ACTION_KIND(action_apply) = {
     .failed = "Nothing was applied",
     .api = "one of these changes",
     .unknown = "Some changes may have been made. Run the command again to make the others.",
+    .lasting_effect = "the effects of the settings and ACLs while they applied",
     .undo = undo,
     .checks_topic_ids = true,
 };

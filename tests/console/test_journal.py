@@ -28,7 +28,8 @@ def test_every_command_is_known_to_read_or_to_write():
 class Journal(RecordsTest):
     @classmethod
     def setUpClass(cls):
-        cls.servers = Cluster(1, 'offsets.topic.num.partitions=1').start()
+        cls.servers = Cluster(1, 'offsets.topic.num.partitions=1', 'allow.everyone.if.no.acl.found=true',
+                              'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer').start()
         cls.addClassCleanup(cls.servers.close)
 
     def last(self):
@@ -58,3 +59,23 @@ class Journal(RecordsTest):
         self.assert_undo_stops_at('Produce records')
         producer.communicate()
         self.assertEqual(self.last()['status'], 'done')
+
+    def assert_not_undone(self, what):
+        self.assertRegex(self.barnabas('change', 'undo', 'last', '--dry-run'), 'not undone.*' + what)
+        self.assertRegex(self.barnabas('change', 'undo', 'last'), 'Not undone: .*' + what)
+
+    def test_lasting_effects(self):
+        self.create()
+        self.produce('a', 'b', 'c')
+        self.barnabas('group', 'reset', 'readers', 'latest', self.topic)
+        self.assert_not_undone('processing of records')
+        self.barnabas('topic', 'alter-config', self.topic, 'retention.ms=1', '--confirm', self.topic)
+        self.assert_not_undone('deletion.* 3 records')
+
+    def test_producer_without_read_access(self):
+        self.create(2)
+        self.produce('--key', 'k', 'v')
+        self.barnabas('acl', 'allow', 'ANONYMOUS', 'write', 'topic:' + self.topic)
+        self.produce('--key', 'k', 'v')
+        self.assertRegex(self.stderr, 'partitioner is a guess.*TOPIC_AUTHORIZATION_FAILED')
+        self.assert_undo_stops_at('Produce records')

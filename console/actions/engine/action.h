@@ -240,7 +240,8 @@ struct action_plan {
     bool is_drift;        /* The cluster differs from a declared state, which a dry run reports. */
     /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
     const char *irreversible;
-    bool pending; /* The plan needs cluster data that is still being fetched. */
+    bool shortens_retention; /* Data that it deletes does not return with an undo. */
+    bool pending;            /* The plan needs cluster data that is still being fetched. */
     /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
      * to the next. The latest plan runs without another preview. */
     bool volatile_rows;

@@ -110,6 +110,7 @@ struct action_ops {
     enum err (*undo)(struct action_spec *spec, struct err_text *text);
     enum err (*resume)(struct action_spec *spec, struct err_text *text);
     const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
+    const char *lasting_effect; /* With `undo`: what it does not reverse. Default: nothing. */
     /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
     bool checks_topic_ids;
     bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */

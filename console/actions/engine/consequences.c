@@ -444,6 +444,7 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
     if (loses_records || shortens_retention) {
         consequences_require_confirmation(r->plan, spec);
     }
+    r->plan->shortens_retention = shortens_retention;
     if (shortens_retention && r->plan->undo_limit == NULL) {
         r->plan->undo_limit = "for the setting, but deleted data does not return";
     }

@@ -26,6 +26,8 @@ struct journal_entry {
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
     const char *irreversible; /* Why it is not; empty if the entry does not say. */
+    bool shortens_retention;
+    int64_t estimated_records; /* What its preview expected to be deleted, or MODEL_NONE. */
     unsigned phases;
     /* Its last AlterSelfHealing request, if `has_healing`; only the operation and the trigger. */
     bool has_healing;

@@ -59,6 +59,21 @@ bool undo_restores_number(struct action_plan *plan, const struct action_row *ori
                     number_text(plan, original->after), number_text(plan, current));
 }
 
+/* Returns what an undo does not reverse, or NULL if there is nothing or `spec` is not an undo. */
+static const char *describe_lasting_effect(const struct action_spec *spec, char out[TEXT_MAX])
+{
+    const struct action_ops *ops = spec->undo ? action_kind_named(spec->entry->kind) : NULL;
+    if (ops == NULL || !spec->entry->shortens_retention) {
+        return ops == NULL ? NULL : ops->lasting_effect;
+    }
+    text_format(out, "any deletion or compaction of data under these settings");
+    if (spec->entry->estimated_records > 0) {
+        text_add(out, "; the change's preview counted %s records",
+                 TEXT_COUNT(spec->entry->estimated_records));
+    }
+    return out;
+}
+
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
 {
     int count = plan->omission_count;
@@ -68,6 +83,10 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     if (spec->undo && plan->row_count == 0 && plan->healing == NULL && !plan->pending &&
         plan->notice[0] == '\0') {
         PLAN_NOTHING_TO_DO(plan, "everything already has its old value.");
+    }
+    const char *lasting = describe_lasting_effect(spec, TEXT_BUFFER);
+    if (lasting != NULL) {
+        PLAN_DETAIL(plan, "not undone", "%s", lasting);
     }
     if (count == 0 || plan->pending) {
         return;
@@ -97,7 +116,7 @@ int action_left_out_count(const struct action *a)
     return count;
 }
 
-void undo_review_outcome(struct action *a)
+static void report_left_out(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
     int named = 0;
@@ -123,6 +142,15 @@ void undo_review_outcome(struct action *a)
     if (named < plan->omission_count) {
         text_add(a->advice, "For the other %d, run: barnabas change describe %s",
                  plan->omission_count - named, a->entry_id);
+    }
+}
+
+void undo_review_outcome(struct action *a)
+{
+    report_left_out(a);
+    const char *lasting = describe_lasting_effect(&a->spec, TEXT_BUFFER);
+    if (lasting != NULL) {
+        text_add(a->advice, "%sNot undone: %s.", a->advice[0] == '\0' ? "" : " ", lasting);
     }
 }
 

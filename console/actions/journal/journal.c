@@ -134,6 +134,12 @@ static json_t *head_of(const struct journal *l, const struct action *a)
     journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
     journal_set(o, "irreversible_reason", json_text_encode(action_irreversible_reason(a)));
+    journal_set(o, "shortens_retention", json_boolean(a->plan.shortens_retention));
+    FOR_EACH(figure, a->plan.figures, a->plan.figure_count) {
+        if (str_equal(figure->name, "records")) {
+            journal_set(o, "estimated_records", journal_number(figure->value));
+        }
+    }
     journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
     journal_set(o, "parent", json_text_encode(journal_procedure_id(l)));
     journal_set(o, "undoes", json_text_encode(undone_id(a)));

@@ -375,6 +375,8 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
     r->irreversible = string_of(&r->arena, o, "irreversible_reason");
+    r->shortens_retention = json_is_true(json_object_get(o, "shortens_retention"));
+    r->estimated_records = number_of(o, "estimated_records");
     const json_t *changes = json_object_get(o, "phases");
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *name = json_string_value(json_array_get(changes, i));

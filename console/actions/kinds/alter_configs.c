@@ -770,7 +770,9 @@ static void read_response(struct admin_request *r, const void *body)
     .plan = plan_config_or_cordon, .row = format_row, .kafka_command = kafka_command,              \
     .send = send_request, .read_response = read_response, .can_validate = true,                    \
     .verify = verify_config, .state_label = "settings", .failed = "Config change failed",          \
-    .api = "IncrementalAlterConfigs", .undo = action_replan, .checks_topic_ids = true
+    .api = "IncrementalAlterConfigs",                                                              \
+    .lasting_effect = "the effects of the settings while they applied", .undo = action_replan,     \
+    .checks_topic_ids = true
 
 static const struct action_ops alter_configs = {.name = "config", SHARED_OPERATIONS};
 ACTION_REGISTER(alter_configs);

@@ -257,6 +257,10 @@ static enum err undo_level(struct action_spec *spec, struct err_text *text)
 ACTION_KIND(action_schema_register) = {
     REGISTRY_ACTION, .name = "schema-register", .parse = parse_schema, .plan = plan_register,
     .irreversible = "records may already use the schema; the registry's own tools can delete it"};
-ACTION_KIND(action_schema_level) = {REGISTRY_ACTION, .name = "schema-set-compatibility",
-                                               .arguments[1] = parse_level, .plan = plan_level,
-                                               .undo = undo_level};
+ACTION_KIND(action_schema_level) = {
+    REGISTRY_ACTION,
+    .name = "schema-set-compatibility",
+    .arguments[1] = parse_level,
+    .plan = plan_level,
+    .lasting_effect = "any registration of schemas under this level",
+    .undo = undo_level};

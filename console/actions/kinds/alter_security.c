@@ -781,7 +781,8 @@ static const char *advice(enum kafka_error code)
     .name = "security", .data_size = sizeof(struct security_spec), .is_fresh = is_fresh,           \
     .plan = plan_security, .row = alter_security_format_row, .kafka_command = kafka_command,       \
     .send = send_changes, .verify = verify, .state_label = "now", .failed = "The change failed",   \
-    .api = "changing users, ACLs or quotas", .advice = advice, .undo = undo
+    .api = "changing users, ACLs or quotas", .advice = advice,                                     \
+    .lasting_effect = "what clients were allowed or denied in the meantime", .undo = undo
 
 static const struct action_ops users_and_acls = {SHARED_OPERATIONS,
                                                  .needs.parts = SECURITY_ENTRY_PARTS};

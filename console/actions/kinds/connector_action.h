@@ -120,8 +120,9 @@ enum err connector_undo(struct action_spec *spec, struct err_text *text);
     .name = "connector-" kind, .data_size = sizeof(struct connector_args),                         \
     .arguments = {connector_set_id}, .rest_service = connector_service,                            \
     .awaited_node = "Kafka Connect", .extra_timeout_ms = ADMIN_TIMEOUT_MS,                         \
-    .row = connector_format_row, .failed = "The change failed", .rest_advice = connector_advice,   \
-    .has_sensitive_values = true
+    .row = connector_format_row, .failed = "The change failed",                                    \
+    .lasting_effect = "what connectors read, wrote or missed in the meantime",                     \
+    .rest_advice = connector_advice, .has_sensitive_values = true
 #define CONNECTOR_OPS(kind)                                                                        \
     CONNECTOR_SERVICE_OPS(kind), .send = connector_send, .advance = connector_advance,             \
                                  .verify = connector_verify, .state_label = "connector"

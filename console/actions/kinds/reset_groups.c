@@ -252,6 +252,7 @@ static const struct action_ops reset_groups = {
     .plan = plan_resets,
     .kafka_command = kafka_command,
     .send = send_requests,
+    .lasting_effect = "any processing of records by consumers since the reset",
     .undo = undo,
     RESET_OFFSETS_OPS,
 };

@@ -784,6 +784,7 @@ ACTION_KIND(action_reset) = {
     .done = format_success,
     .unknown = "The reset may have succeeded and will not be retried. Check the group's committed "
                "offsets.",
+    .lasting_effect = "any processing of records by consumers since the reset",
     .undo = undo,
     RESET_OFFSETS_OPS,
 };

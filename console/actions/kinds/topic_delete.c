@@ -125,7 +125,8 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 #define DELETION                                                                                   \
     .name = "topic-delete", .plan = plan_deletion, .kafka_command = kafka_command,                 \
     .confirm_hint = "y: delete", .send = send_request, .verify = verify, .state_label = "topic",   \
-    .failed = "Deletion failed", .api = "DeleteTopics", .undo = undo
+    .failed = "Deletion failed", .api = "DeleteTopics",                                            \
+    .lasting_effect = "the failure of any writes while the topic was deleted", .undo = undo
 
 ACTION_KIND(action_topic_delete) = {DELETION, .arguments = {action_spec_set_topic},
                                     .resolve = resolve_deletion};

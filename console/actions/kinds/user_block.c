@@ -129,7 +129,9 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .data_size = sizeof(const char *), .parse = parse, .query = query, .plan = plan_block,         \
     .send = send_request, .can_validate = true, .advance = await_nodes, .verify = verify,          \
     .state_label = "now", .failed = "Request failed", .api = "BlockPrincipal",                     \
-    .advice = action_common_advice, .undo = replan_block, .resume = replan_block
+    .advice = action_common_advice,                                                                \
+    .lasting_effect = "what the user was allowed or denied in the meantime", .undo = replan_block, \
+    .resume = replan_block
 
 ACTION_KIND(action_user_block) = {BLOCKING, .name = "user-block",
                                   .needs.parts = SECURITY_ENTRY_PARTS};

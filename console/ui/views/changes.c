@@ -39,7 +39,7 @@ static const struct column list_columns[] = {
     {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
     {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
     {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(journal_entry, user, TEXT)},
-    {"id", 18, 18, TEXT_LEFT, 6, .value = view_show_name},
+    {"id", 18, 19, TEXT_LEFT, 6, .value = view_show_name},
 };
 
 static void load_list(struct view *v)
