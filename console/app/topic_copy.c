@@ -467,6 +467,20 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
     }
 }
 
+static void print_json(const struct copy *c, const struct produce_result *r, bool has_rest)
+{
+    json_auto_t *object =
+        json_pack("{sI sI sI sI sI so so so}", "selected", (json_int_t)c->selected, "copied",
+                  (json_int_t)r->produced, "unknown", (json_int_t)r->unknown, "aborted",
+                  (json_int_t)c->report.counts.aborted, "expired",
+                  (json_int_t)c->destination.expired, "partitioner",
+                  json_text_encode(
+                      c->choice.text[0] == '\0' ? NULL : partitioner_name(c->choice.partitioner)),
+                  "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
+                  json_text_encode(has_failed(c) ? c->error.text : NULL));
+    json_text_print(object, stdout);
+}
+
 static int run_copy(struct copy *c)
 {
     const struct options *o = c->options;
@@ -493,16 +507,7 @@ static int run_copy(struct copy *c)
         record_producer_mark_partial(c->producer);
     }
     if (o->format == FORMAT_JSON) {
-        json_auto_t *object = json_pack(
-            "{sI sI sI sI sI so so so}", "selected", (json_int_t)c->selected, "copied",
-            (json_int_t)r.produced, "unknown", (json_int_t)r.unknown, "aborted",
-            (json_int_t)c->report.counts.aborted, "expired", (json_int_t)c->destination.expired,
-            "partitioner",
-            json_text_encode(c->choice.text[0] == '\0' ? NULL
-                                                       : partitioner_name(c->choice.partitioner)),
-            "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
-            json_text_encode(has_failed(c) ? c->error.text : NULL));
-        json_text_print(object, stdout);
+        print_json(c, &r, has_rest);
     }
     return r.unknown > 0 || c->is_unreachable ? RUN_ACTION_UNKNOWN
            : has_failed(c)                    ? RUN_ACTION_FAILED

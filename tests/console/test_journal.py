@@ -76,6 +76,7 @@ class Journal(RecordsTest):
         self.create(2)
         self.produce('--key', 'k', 'v')
         self.barnabas('acl', 'allow', 'ANONYMOUS', 'write', 'topic:' + self.topic)
+        self.addCleanup(self.barnabas, 'change', 'undo', self.last()['id'])
         self.produce('--key', 'k', 'v')
         self.assertRegex(self.stderr, 'partitioner is a guess.*TOPIC_AUTHORIZATION_FAILED')
         self.assert_undo_stops_at('Produce records')
