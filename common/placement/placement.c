@@ -122,7 +122,7 @@ static void collect_blocked_broker(const struct planner *p, const struct node *n
     const struct placement_broker *b = n->broker;
     if (n->is_underfilled) {
         out->blocked[out->blocked_count++] =
-            (struct placement_blocked){NONE, b->id, PLACEMENT_CAUSE_NO_SPACE};
+            (struct placement_blocked){NONE, b->id, .cause = PLACEMENT_CAUSE_NO_SPACE};
     }
     for (int i = 0; i < b->dir_count && p->goal.kind == PLACEMENT_DISKS; i++) {
         const struct disk *disk = &n->disks[i];
@@ -130,7 +130,8 @@ static void collect_blocked_broker(const struct planner *p, const struct node *n
         if (disk->excess_bytes > 0 && disk->excess_bytes > margin) {
             out->blocked[out->blocked_count++] = (struct placement_blocked){
                 NONE, b->id,
-                disk->cause == PLACEMENT_CAUSE_NONE ? PLACEMENT_CAUSE_NO_DATA : disk->cause};
+                .cause =
+                    disk->cause == PLACEMENT_CAUSE_NONE ? PLACEMENT_CAUSE_NO_DATA : disk->cause};
         }
     }
 }
@@ -145,9 +146,11 @@ static void collect_blocked(struct planner *p, struct placement *out, struct are
     out->blocked = arena_array(arena, capacity, sizeof *out->blocked);
     for (int i = 0; i < p->order_count; i++) {
         const struct item *it = p->order[i];
-        int32_t broker = it->stuck_on == NONE ? NONE : p->nodes[it->stuck_on].broker->id;
-        out->blocked[out->blocked_count++] =
-            (struct placement_blocked){(int)(it - p->items), broker, it->cause};
+        int destination = planner_find_cancellable(p, it);
+        int node = destination != NONE ? destination : it->stuck_on;
+        out->blocked[out->blocked_count++] = (struct placement_blocked){
+            (int)(it - p->items), node == NONE ? NONE : p->nodes[node].broker->id, it->cause,
+            destination != NONE};
     }
     for (int b = 0; b < p->node_count; b++) {
         collect_blocked_broker(p, &p->nodes[b], out);

@@ -38,7 +38,8 @@ struct placement_replica {
     int32_t broker;
     int16_t dir; /* An index into the broker's `dirs`, or -1 if unknown. */
     bool in_sync;
-    bool adding; /* A reassignment in progress adds or removes the replica. */
+    bool eligible; /* It is an eligible leader replica (KIP-966). */
+    bool adding;   /* A reassignment in progress adds or removes the replica. */
     bool removing;
     bool lost; /* Its log directory has failed, and PLACEMENT_VACATE is to replace it. */
 };
@@ -123,6 +124,9 @@ struct placement_blocked {
     int partition;  /* An index; -1 for a disk left above the threshold or too full to fill. */
     int32_t broker; /* The broker that the replica or the data should leave, or -1. */
     enum placement_cause cause;
+    /* PLACEMENT_VACATE: the reassignment in progress adds `broker`, and can be cancelled safely. A
+     * drain cancels it. A rebuild does not overrule an operator. */
+    bool can_cancel;
 };
 
 struct placement {

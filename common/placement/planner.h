@@ -163,6 +163,9 @@ enum placement_cause planner_place(struct planner *p, struct item *it, int from,
 
 /* required.c: the changes that a goal requires. */
 void planner_vacate(struct planner *p);
+/* Returns a broker to vacate that the partition's reassignment adds, or NONE if there is none or
+ * if cancelling the reassignment is unsafe. */
+int planner_find_cancellable(const struct planner *p, const struct item *it);
 void planner_resize(struct planner *p);
 void planner_survive(struct planner *p);
 

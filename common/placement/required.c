@@ -56,6 +56,30 @@ void planner_vacate(struct planner *p)
     }
 }
 
+/* A cancellation deletes all new replicas. It must keep the leader, and may delete a complete copy
+ * only if every original replica is in sync. */
+int planner_find_cancellable(const struct planner *p, const struct item *it)
+{
+    if (p->goal.kind != PLACEMENT_VACATE || it->original_count != it->partition->replica_count) {
+        return NONE;
+    }
+    int destination = NONE;
+    bool keeps_leader = false;
+    bool deletes_copy = false;
+    bool has_lagging_original = false;
+    for (int i = 0; i < it->original_count; i++) {
+        const struct placement_replica *r = &it->partition->replicas[i];
+        if (r->adding) {
+            destination = p->nodes[it->original[i]].excluded ? it->original[i] : destination;
+            deletes_copy |= r->in_sync || r->eligible;
+        } else {
+            keeps_leader |= r->broker == it->partition->leader;
+            has_lagging_original |= !r->in_sync;
+        }
+    }
+    return keeps_leader && !(deletes_copy && has_lagging_original) ? destination : NONE;
+}
+
 static void remove_least_needed(struct planner *p, struct item *it)
 {
     const int *of_topic = planner_topic_counts(p, it->topic, REPLICAS);

@@ -4,7 +4,11 @@
 
 #include "common/base/prelude.h"
 
-enum { HEALING_MAX_LISTED_MOVES = 100, HEALING_MAX_DECISIONS = 50 };
+enum {
+    HEALING_MAX_LISTED_MOVES = 100,
+    HEALING_MAX_DECISIONS = 50,
+    HEALING_MAX_PREVIEW_ENTRIES = 10000
+};
 
 /* Stored rows have the numbers of the next three enums. */
 
@@ -60,6 +64,8 @@ enum healing_operation {
     HEALING_END_MAINTENANCE,
     HEALING_OPERATION_COUNT
 };
+
+enum healing_preview_state { HEALING_PREVIEW_NONE, HEALING_PREVIEW_PENDING, HEALING_PREVIEW_READY };
 
 /* Each returns a static lower-case word, such as "rebuild", or "unknown" for any other number. */
 const char *healing_trigger_name(int trigger);

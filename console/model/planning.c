@@ -38,6 +38,7 @@ static struct placement_partition convert_partition(const struct model_partition
         const struct model_replica *r = &p->replicas[i];
         replicas[i] = (struct placement_replica){.broker = r->broker,
                                                  .in_sync = r->in_sync,
+                                                 .eligible = r->eligible,
                                                  .adding = r->adding,
                                                  .removing = r->removing};
     }
@@ -85,6 +86,8 @@ struct planning_outcome *planning_outcomes(const struct planning *input,
     FOR_EACH(blocked, plan->blocked, plan->blocked_count) {
         if (blocked->partition >= 0) {
             out[blocked->partition].cause = blocked->cause;
+            out[blocked->partition].cancels = blocked->can_cancel;
+            out[blocked->partition].obstacle = placement_cause_text(blocked->cause);
         }
     }
     return out;

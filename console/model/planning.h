@@ -23,6 +23,8 @@ int64_t planning_partition_bytes(const struct model_partition *p);
 struct planning_outcome {
     const struct placement_change *change; /* NULL if the partition stays as it is. */
     enum placement_cause cause;
+    bool cancels;         /* Its reassignment is cancelled instead. */
+    const char *obstacle; /* The text of `cause`, or that of the controller; or NULL. */
 };
 
 /* Returns an outcome for each partition of `input`, allocated in `arena`. */

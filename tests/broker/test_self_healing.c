@@ -598,6 +598,89 @@ static void test_leaves_an_operators_reassignments_alone(void **state)
     assert_true(is_blocked(HEALING_DRAIN, 2, "reassignment"));
 }
 
+static const struct alter_self_healing_response_preview *ask_for_preview(int8_t trigger, int32_t id,
+                                                                         int64_t preview_id)
+{
+    struct alter_self_healing_request request = {.trigger = trigger,
+                                                 .broker_ids = {&id, id != CLUSTER},
+                                                 .validate_only = true,
+                                                 .preview_id = preview_id};
+    const struct alter_self_healing_response *response = call(WIRE_ALTER_SELF_HEALING, 0, &request);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    return &response->preview;
+}
+
+static const struct alter_self_healing_response_preview *preview(int8_t trigger, int32_t id)
+{
+    const struct alter_self_healing_response_preview *plan;
+    AWAIT((plan = ask_for_preview(trigger, id, 1))->state == HEALING_PREVIEW_READY);
+    return plan;
+}
+
+static void expect_previewed_moves(int8_t trigger, int32_t id)
+{
+    int event_count = count_events(HISTORY_HEALING, NULL);
+    const struct alter_self_healing_response_preview *plan = preview(trigger, id);
+    expect_no_move_for(3000);
+    assert_int_equal(count_events(HISTORY_HEALING, NULL), event_count);
+    assert_true(plan->move_count > 0 && plan->entries.count == plan->move_count);
+    alter(HEALING_START, trigger, id);
+    AWAIT(goal(trigger, id)->state == HEALING_GOAL_DONE);
+    assert_int_equal(goal(trigger, id)->bytes_done, plan->move_bytes);
+    FOR_EACH_ITEM(entry, plan->entries) {
+        assert_true(ids_equal(
+            partition(entry->partition)->replicas,
+            (struct image_ids){entry->target_replicas.items, entry->target_replicas.count}));
+    }
+}
+
+static void test_a_drain_cancels_a_reassignment_to_its_broker(void **state UNUSED)
+{
+    start("aaaa", "12", "self.healing.fill.mode=off\n");
+    kill_broker(4);
+    reassign(0, "14");
+    assert_true(preview(HEALING_DRAIN, 4)->entries.items[0].cancels);
+    assert_int_equal(preview(HEALING_REBUILD, 4)->blocked_count, 1);
+    expect_previewed_moves(HEALING_DRAIN, 4);
+    assert_int_equal(replicas_on(2), 1);
+}
+
+static void test_previews_a_disk_relief(void **state UNUSED)
+{
+    start("aaa", "12 12", "self.healing.fill.mode=off\n");
+    fill_disk(2, 81);
+    AWAIT(goal(HEALING_DISK, CLUSTER)->state == HEALING_GOAL_PROPOSED);
+    run(2000);
+    expect_previewed_moves(HEALING_DISK, CLUSTER);
+}
+
+static void test_preview_includes_a_cancelled_move(void **state UNUSED)
+{
+    start("aaa", "12", "self.healing.fill.mode=off\n");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count == 1);
+    reassign(0, NULL);
+    AWAIT(is_blocked(HEALING_DRAIN, 2, "cancelled"));
+    run(2000);
+    expect_previewed_moves(HEALING_DRAIN, 2);
+}
+
+static void test_preview_stores_nothing_and_may_be_abandoned(void **state UNUSED)
+{
+    start("aaa", "12 23", "");
+    assert_int_equal(
+        send_alter((struct alter_self_healing_request){.trigger = HEALING_DRAIN, .preview_id = 1},
+                   2),
+        KAFKA_INVALID_REQUEST);
+    ask_for_preview(HEALING_DRAIN, 1, 2);
+    assert_int_equal(preview(HEALING_DRAIN, 2)->move_count, 2);
+    ask_for_preview(HEALING_DRAIN, 1, 1);
+    restart(0);
+    assert_int_equal(preview(HEALING_DRAIN, 1)->move_count, 1);
+    assert_int_equal(stored_table_count(image(), STORED_DRAINS), 0);
+    assert_int_equal(started_count, 0);
+}
+
 static void test_replaces_a_destination_that_dies_or_is_drained(void **state)
 {
     (void)state;
@@ -1175,6 +1258,10 @@ int main(void)
         cmocka_unit_test_teardown(test_cancelling_a_goal_cancels_its_moves, stop),
         cmocka_unit_test_teardown(test_does_not_repeat_a_cancelled_move, stop),
         cmocka_unit_test_teardown(test_leaves_an_operators_reassignments_alone, stop),
+        cmocka_unit_test_teardown(test_a_drain_cancels_a_reassignment_to_its_broker, stop),
+        cmocka_unit_test_teardown(test_previews_a_disk_relief, stop),
+        cmocka_unit_test_teardown(test_preview_includes_a_cancelled_move, stop),
+        cmocka_unit_test_teardown(test_preview_stores_nothing_and_may_be_abandoned, stop),
         cmocka_unit_test_teardown(test_replaces_a_destination_that_dies_or_is_drained, stop),
         cmocka_unit_test_teardown(test_never_fills_a_disk, stop),
         cmocka_unit_test_teardown(test_forgets_the_moves_of_a_deleted_topic, stop),

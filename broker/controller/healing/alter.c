@@ -87,24 +87,13 @@ static void check_drain(struct alteration *self)
     }
 }
 
-/* Deletes a row that could block the requested goal, even if the move was that of a similar one. */
-static void forget_cancelled_move(struct alteration *self, const struct stored_row *row)
+static void forget_cancelled_moves(struct alteration *self)
 {
-    enum healing_trigger trigger = (enum healing_trigger)self->request->trigger;
-    const struct image_partition *partition =
-        image_partition_of(self->image, &row->parts.topic_id, row->parts.index);
-    if (partition == NULL) {
-        return;
-    }
-    struct goal_id id = row_cancelled_goal(row);
-    bool is_obstacle =
-        !trigger_vacates(trigger) &&
-        (!trigger_vacates(id.trigger) || !ids_contain(partition->replicas, id.broker_id));
-    for (int32_t i = 0; id.trigger == trigger && i < partition->replicas.count; i++) {
-        is_obstacle |= ids_contain(self->brokers, partition->replicas.ids[i]);
-    }
-    if (is_obstacle) {
-        stored_table_delete(self->records, STORED_CANCELLED_MOVES, row->key);
+    FOR_EACH_ROW(row, self->image, STORED_CANCELLED_MOVES, "") {
+        if (row_yields_to_request(self->image, row, (enum healing_trigger)self->request->trigger,
+                                  self->brokers)) {
+            stored_table_delete(self->records, STORED_CANCELLED_MOVES, row->key);
+        }
     }
 }
 
@@ -123,8 +112,12 @@ static void start_goal(struct alteration *self, int32_t broker_id)
                "broker %" PRId32 " is running and has lost no replica; to empty it, drain it",
                broker_id);
     } else if (id.trigger == HEALING_FILL && stored_table_has_drain(self->image, broker_id)) {
-        REFUSE(self, INVALID_REQUEST,
-               "broker %" PRId32 " is drained or being drained; cancel the drain first", broker_id);
+        /* A preview assumes that the client cancels the drain first. */
+        if (self->request->preview_id == 0) {
+            REFUSE(self, INVALID_REQUEST,
+                   "broker %" PRId32 " is drained or being drained; cancel the drain first",
+                   broker_id);
+        }
     } else if (id.trigger == HEALING_FILL && !broker->is_usable) {
         REFUSE(self, INVALID_REQUEST,
                "broker %" PRId32 " is down or cordoned, so it cannot receive replicas", broker_id);
@@ -264,6 +257,18 @@ static void check_request(struct alteration *self)
     }
 }
 
+static void answer_preview(struct alteration *self)
+{
+    const struct alter_self_healing_request *request = self->request;
+    if (!request->validate_only || request->operation != HEALING_START || self->brokers.count > 1) {
+        REFUSE(self, INVALID_REQUEST, "a preview must only validate the start of one goal");
+        return;
+    }
+    preview_answer(self->healing, self->call,
+                   (struct goal_id){(enum healing_trigger)request->trigger,
+                                    self->brokers.count > 0 ? self->brokers.ids[0] : NO_BROKER});
+}
+
 void alter_self_healing_handle(struct controller *controller, struct api_call *call,
                                struct record_list *records)
 {
@@ -286,13 +291,14 @@ void alter_self_healing_handle(struct controller *controller, struct api_call *c
     }
     if (request->operation == HEALING_START && !is_refused(&self)) {
         if (!self.only_changes_rate) {
-            FOR_EACH_ROW(row, self.image, STORED_CANCELLED_MOVES, "") {
-                forget_cancelled_move(&self, row);
-            }
+            forget_cancelled_moves(&self);
         }
         if (request->trigger == HEALING_DRAIN) {
             check_drain(&self);
         }
+    }
+    if (request->preview_id != 0 && !is_refused(&self)) {
+        answer_preview(&self);
     }
     if (is_refused(&self) || request->validate_only || records->count == 0) {
         record_list_truncate(records, 0);

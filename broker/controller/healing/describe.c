@@ -70,7 +70,7 @@ static void add_move(const struct healing *healing, struct api_call *call, struc
                      const struct planned_move *move, int64_t copied_bytes)
 {
     struct describe_self_healing_response *response = call->response;
-    ASSERT(move->original.count == move->target.count);
+    size_t original_bytes = (size_t)move->original.count * sizeof *move->original.ids;
     size_t bytes = (size_t)move->target.count * sizeof *move->target.ids;
     response->moves.items[response->moves.count++] = (struct describe_self_healing_response_move){
         .topic = topic_name(healing, call, move->partition),
@@ -78,7 +78,7 @@ static void add_move(const struct healing *healing, struct api_call *call, struc
         .trigger = (int8_t)goal.trigger,
         .broker_id = goal.broker_id,
         .running = copied_bytes >= 0,
-        .original_replicas = {.items = arena_dup(call->arena, move->original.ids, bytes),
+        .original_replicas = {.items = arena_dup(call->arena, move->original.ids, original_bytes),
                               .count = move->original.count},
         .target_replicas = {.items = arena_dup(call->arena, move->target.ids, bytes),
                             .count = move->target.count},

@@ -6,6 +6,7 @@
 #include "broker/controller/healing/healing.h"
 #include "broker/metadata/owned_moves.h"
 #include "common/placement/placement.h"
+#include "common/wire/messages/alter_self_healing.h"
 
 enum {
     STEP_INTERVAL_MS = 1000,
@@ -88,8 +89,9 @@ struct planned_move {
     struct image_ids original;
     struct image_ids target;
     int32_t source;
-    int32_t destination;
-    int64_t size_bytes; /* -1 if unknown */
+    int32_t destination;     /* NO_BROKER to cancel the reassignment that adds `source` */
+    int32_t partition_epoch; /* for a cancellation: the state in which it is safe */
+    int64_t size_bytes;      /* -1 if unknown */
 };
 
 /* The part of a plan that serves one goal. */
@@ -149,6 +151,13 @@ struct move {
     struct list node;
 };
 
+/* The plan that a goal would have if an operator requested it now. */
+struct preview {
+    struct goal_id goal;
+    struct alter_self_healing_response response;
+    struct arena arena; /* holds `response` */
+};
+
 struct healing {
     struct controller *controller;
     struct self_healing_config config;
@@ -186,6 +195,13 @@ struct healing {
         int64_t finished_ms;
         int64_t interval_ms;
     } plan;
+    struct {
+        enum { PREVIEW_IDLE, PREVIEW_REQUESTED, PREVIEW_PLANNING, PREVIEW_READY } state;
+        int64_t id;
+        int64_t asked_ms;
+        struct plan_job *job; /* only in PREVIEW_PLANNING */
+        struct preview result;
+    } preview;
     struct stored_key sweep_from; /* the next row of STORED_CANCELLED_MOVES to check */
     struct record_list records;   /* of the current step, like `audit` */
     struct audit_batch audit;
@@ -248,8 +264,10 @@ bool row_has_maintenance(const struct image *image, int32_t broker_id);
 /* Returns true if a cancelled move keeps `trigger` from moving the partition. Any thread. */
 bool row_pins_partition(const struct image *image, struct partition_id partition,
                         enum healing_trigger trigger);
-/* Returns the goal of a row of STORED_CANCELLED_MOVES, which must be readable. */
-struct goal_id row_cancelled_goal(const struct stored_row *row);
+/* Returns true if a request for `trigger` and `brokers` deletes this row of STORED_CANCELLED_MOVES,
+ * which may be NULL. Any thread. */
+bool row_yields_to_request(const struct image *image, const struct stored_row *row,
+                           enum healing_trigger trigger, struct image_ids brokers);
 /* Deletes a bounded number of rows that describe something that is gone. */
 void rows_sweep(struct healing *healing);
 
@@ -257,6 +275,7 @@ void rows_sweep(struct healing *healing);
 
 struct err_text explain_goal(struct goal_id id); /* such as "the drain of broker 4" */
 struct err_text explain_reason(const struct goal *goal);
+/* Only OBSTACLE_STATE needs `healing`. */
 const char *explain_obstacle(const struct healing *healing, enum obstacle obstacle);
 const char *explain_remedy(const struct healing *healing, enum obstacle obstacle);
 /* Adds an audit line to the current step. `fmt` begins with a verb. `topic` may be NULL. */
@@ -287,6 +306,16 @@ void goals_decide(struct healing *healing);
 void goals_conclude(struct healing *healing);
 void goals_store(struct healing *healing);
 void goals_free(struct healing *healing);
+
+/* preview.c */
+
+/* Answers a valid AlterSelfHealing request that has a preview_id. */
+void preview_answer(struct healing *healing, struct api_call *call, struct goal_id goal);
+/* These run on the worker. `partition` is zeroed for an obstacle that is not about a partition. */
+void preview_add_move(struct preview *preview, const struct image *image,
+                      const struct planned_move *move);
+void preview_add_obstacle(struct preview *preview, const struct image *image,
+                          struct partition_id partition, enum obstacle obstacle);
 
 /* plan.c */
 

@@ -271,7 +271,7 @@ static bool reassign(struct healing *healing, const struct image_topic *topic,
         struct image_partition after;
         bool is_changed = partition_change_add(&change, &healing->records, &after);
         ASSERT(is_changed && after.leader == partition->leader &&
-               ids_equal(after.isr, partition->isr));
+               ids_equal(after.isr, ids_without(&arena, partition->isr, partition->adding)));
         ASSERT(after.adding.count == (target != NULL) &&
                after.removing.count == after.adding.count);
     }
@@ -469,6 +469,22 @@ static bool start_move(struct healing *healing, struct goal *goal,
     return true;
 }
 
+/* Cancels an operator's reassignment to a drained broker, unless the partition has changed since
+ * the planner found that safe. Either way, the next plan decides what remains to be done. */
+static void cancel_for_drain(struct healing *healing, const struct planned_move *move,
+                             const struct image_partition *partition)
+{
+    const struct image_topic *topic =
+        image_topic_by_id(healing->controller->image, &move->partition.topic_id);
+    if (partition != NULL && partition->partition_epoch == move->partition_epoch &&
+        reassign(healing, topic, partition, NULL)) {
+        explain_decision(healing,
+                         "cancelled an operator's reassignment of %s-%" PRId32
+                         ", because its destination, broker %" PRId32 ", is being drained",
+                         topic->name, partition->partition, move->source);
+    }
+}
+
 static void start_moves_of(struct healing *healing, struct goal *goal, unsigned candidates)
 {
     struct goal_plan *plan = goal->plan;
@@ -479,7 +495,12 @@ static void start_moves_of(struct healing *healing, struct goal *goal, unsigned 
         const struct planned_move *move = CONTAINER_OF(node, struct planned_move, node);
         const struct image_partition *partition = image_partition_of(
             healing->controller->image, &move->partition.topic_id, move->partition.index);
-        enum verdict verdict = check_planned(healing, goal, move, partition);
+        enum verdict verdict = VERDICT_DISCARD;
+        if (move->destination == NO_BROKER) {
+            cancel_for_drain(healing, move, partition);
+        } else {
+            verdict = check_planned(healing, goal, move, partition);
+        }
         if (verdict == VERDICT_DISCARD ||
             (verdict == VERDICT_START && start_move(healing, goal, move, partition))) {
             ASSERT(plan->waiting_count > 0);

@@ -40,8 +40,10 @@ struct plan_job {
     int64_t previous_age_s;
     struct arena arena; /* the brokers and the goals, with their moves */
     struct counted_broker *brokers;
-    struct goal_plan *goals; /* ordered by trigger */
+    struct goal_plan *goals;
     int goal_count;
+    struct goal_plan *previewed; /* One of `goals`, if the job only computes `preview`; or NULL. */
+    struct preview preview;
     bool checks_racks;
     bool has_rack_violation;
     bool has_moves;      /* A move is running, or has been planned to run. */
@@ -91,6 +93,7 @@ static struct placement_replica load_replica(struct plan_job *job,
     return (struct placement_replica){.broker = id,
                                       .dir = (int16_t)dir,
                                       .in_sync = ids_contain(partition->isr, id),
+                                      .eligible = ids_contain(partition->elr, id),
                                       .adding = ids_contain(partition->adding, id),
                                       .removing = ids_contain(partition->removing, id)};
 }
@@ -148,6 +151,16 @@ static void load_cluster(struct plan_job *job)
     job->cluster.partitions = job->partitions;
 }
 
+static bool is_unpinned_by_preview(const struct plan_job *job, struct partition_id id)
+{
+    return job->previewed != NULL &&
+           row_yields_to_request(
+               job->image,
+               stored_table_find(job->image, STORED_CANCELLED_MOVES,
+                                 stored_key_of_partition(&id.topic_id, id.index).text),
+               job->preview.goal.trigger, (struct image_ids){&job->preview.goal.broker_id, 1});
+}
+
 /* Sets the planner's inputs that depend on the goals. */
 static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
 {
@@ -160,7 +173,8 @@ static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
                 : 0;
         bool is_at_limit = move_count >= origin->partition->replicas.count;
         job->partitions[i].pinned =
-            is_at_limit || row_pins_partition(job->image, origin->id, trigger);
+            is_at_limit || (row_pins_partition(job->image, origin->id, trigger) &&
+                            !is_unpinned_by_preview(job, origin->id));
         for (int32_t k = 0; k < origin->partition->replicas.count; k++) {
             struct placement_replica *replica = &origin->replicas[k];
             replica->lost = false;
@@ -225,6 +239,30 @@ static struct goal_plan *owner_of(struct plan_job *job, int32_t broker_id, struc
     return goal != NULL ? goal : first;
 }
 
+static void add_obstacle(struct plan_job *job, struct goal_plan *goal, enum obstacle obstacle,
+                         struct partition_id partition)
+{
+    blocked_add(&goal->blocked[obstacle], partition);
+    if (goal == job->previewed) {
+        preview_add_obstacle(&job->preview, job->image, partition, obstacle);
+    }
+}
+
+static void add_move(struct plan_job *job, struct goal_plan *goal, struct planned_move *move,
+                     bool is_deferred)
+{
+    goal->waiting_count++;
+    goal->waiting_bytes =
+        MIN(goal->waiting_bytes + countable_bytes(move->size_bytes), INT64_MAX / 4 / GOALS_MAX);
+    goal->is_final = false;
+    if (!is_deferred) {
+        list_push(&goal->moves, &move->node);
+    }
+    if (goal == job->previewed) {
+        preview_add_move(&job->preview, job->image, move);
+    }
+}
+
 /* Splits a change into moves of one replica each. */
 static void add_change(struct plan_job *job, const struct placement_change *change,
                        struct goal_plan *first)
@@ -236,7 +274,7 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
     struct image_ids sources = ids_without(&job->scratch, current, wanted);
     ASSERT(wanted.count == current.count);
     if (wanted.count > STORED_MOVE_REPLICAS_MAX) {
-        blocked_add(&first->blocked[OBSTACLE_TOO_MANY_REPLICAS], origin->id);
+        add_obstacle(job, first, OBSTACLE_TOO_MANY_REPLICAS, origin->id);
         return;
     }
     for (int32_t i = 0; i < sources.count; i++) {
@@ -250,8 +288,7 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
             choose_destination(job, ids_without(&job->scratch, wanted, current), staying);
         if (first->id.trigger == HEALING_DRAIN && !change->restores_copy &&
             awaits_better_rack(job, move, staying)) {
-            blocked_add(&owner_of(job, move->source, first)->blocked[OBSTACLE_RACK_DOWN],
-                        origin->id);
+            add_obstacle(job, owner_of(job, move->source, first), OBSTACLE_RACK_DOWN, origin->id);
             return;
         }
         /* An earlier move of this change may have gained a rack, which is worth more. */
@@ -274,16 +311,36 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
         if (!job->may_free_space) {
             /* The space is reserved for a reassignment that is stalled, or is not the goals' own.
              */
-            blocked_add(&goal->blocked[PLACEMENT_CAUSE_NO_SPACE], origin->id);
+            add_obstacle(job, goal, (enum obstacle)PLACEMENT_CAUSE_NO_SPACE, origin->id);
             continue;
         }
-        goal->waiting_count++;
-        goal->waiting_bytes =
-            MIN(goal->waiting_bytes + countable_bytes(move->size_bytes), INT64_MAX / 4 / GOALS_MAX);
-        goal->is_final = false;
-        if (!change->deferred) {
-            list_push(&goal->moves, &move->node);
-        }
+        add_move(job, goal, move, change->deferred);
+    }
+}
+
+static void add_cancellation(struct plan_job *job, struct goal_plan *goal,
+                             const struct partition_origin *origin)
+{
+    const struct image_partition *partition = origin->partition;
+    struct planned_move move = {
+        .partition = origin->id,
+        .original = ids_without(&job->arena, partition->replicas, partition->removing),
+        .target = ids_without(&job->arena, partition->replicas, partition->adding),
+        .source = goal->id.broker_id,
+        .destination = NO_BROKER,
+        .partition_epoch = partition->partition_epoch};
+    ASSERT(ids_contain(partition->adding, move.source));
+    add_move(job, goal, arena_dup(&job->arena, &move, sizeof move), false);
+}
+
+/* Reports a disk that stays above the threshold, or is too full to fill. */
+static void add_blocked_disk(struct plan_job *job, struct goal_plan *goal,
+                             enum placement_cause cause)
+{
+    goal->blocked[cause].is_present |= cause != PLACEMENT_CAUSE_REASSIGNING || !job->has_moves;
+    if (goal == job->previewed && goal->blocked[cause].is_present) {
+        preview_add_obstacle(&job->preview, job->image, (struct partition_id){0},
+                             (enum obstacle)cause);
     }
 }
 
@@ -297,9 +354,9 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
                 : size == REPLICA_SIZE_NO_REMOTE_METADATA ? OBSTACLE_REMOTE_METADATA
                                                           : cause;
     }
-    struct blocked_partitions *entry = &owner_of(job, blocked->broker, first)->blocked[cause];
+    struct goal_plan *owner = owner_of(job, blocked->broker, first);
     if (blocked->partition < 0) {
-        entry->is_present |= blocked->cause != PLACEMENT_CAUSE_REASSIGNING || !job->has_moves;
+        add_blocked_disk(job, owner, blocked->cause);
         return;
     }
     /* Self-healing's own moves, running or planned, are no obstacle that an operator must remove.
@@ -311,7 +368,11 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
          owned_move_find(job->image, &origin->id.topic_id, origin->id.index, &move))) {
         return;
     }
-    blocked_add(entry, origin->id);
+    if (blocked->can_cancel && owner->id.trigger == HEALING_DRAIN) {
+        add_cancellation(job, owner, origin);
+        return;
+    }
+    add_obstacle(job, owner, cause, origin->id);
     /* The planner names one broker, but the partition may have to leave several. */
     for (int32_t i = 0; trigger_vacates(first->id.trigger) && i < origin->partition->replicas.count;
          i++) {
@@ -319,7 +380,7 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
         struct goal_plan *goal = broker_of(job, replica->broker)->goal;
         if (goal != NULL && replica->broker != blocked->broker &&
             (replica->lost || goal->row.cause != CAUSE_DIRECTORY_FAILED)) {
-            blocked_add(&goal->blocked[cause], origin->id);
+            add_obstacle(job, goal, cause, origin->id);
         }
     }
 }
@@ -365,6 +426,9 @@ static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum 
     }
     for (int i = 0; i < plan.blocked_count; i++) {
         add_blocked(job, &plan.blocked[i], first);
+    }
+    if (first == job->previewed) {
+        job->preview.response.preview.fewer_racks_count = plan.fewer_racks;
     }
     if (action == ACTION_MOVE) {
         job->earlier[job->earlier_count++] = plan;
@@ -426,6 +490,20 @@ static void adopt_plan(void *ctx)
     step_schedule(healing, 0);
 }
 
+static void adopt_preview(void *ctx)
+{
+    struct plan_job *job = ctx;
+    struct healing *healing = job->healing;
+    ASSERT(healing->preview.state == PREVIEW_PLANNING && healing->preview.job == job);
+    job->preview.response.preview.move_count = job->previewed->waiting_count;
+    job->preview.response.preview.move_bytes = job->previewed->waiting_bytes;
+    healing->preview.result = job->preview;
+    healing->preview.state = PREVIEW_READY;
+    job->preview.arena = (struct arena){0};
+    controller_discard_image(healing->controller, job->image);
+    job->image = NULL;
+}
+
 static void release_job(void *ctx)
 {
     struct plan_job *job = ctx;
@@ -434,6 +512,7 @@ static void release_job(void *ctx)
     replica_sizes_free(&job->sizes);
     replica_sizes_free(&job->previous_sizes);
     arena_free(&job->arena);
+    arena_free(&job->preview.arena);
 }
 
 static void add_broker(struct plan_job *job, const struct image_broker *registration)
@@ -472,21 +551,17 @@ static bool needs_plan(const struct healing *healing, const struct goal *goal)
             healing->observed_ms - goal->last_move_ms >= trigger_of(goal->id.trigger)->settle_ms);
 }
 
-static void submit_job(struct healing *healing, struct replica_sizes sizes)
+static struct plan_job *new_job(struct healing *healing, const struct client_job_ops *ops)
 {
-    static const struct client_job_ops ops = {"planning", run_job, adopt_plan, release_job};
-    struct plan_job *job = client_job_new(sizeof *job, &ops);
+    struct plan_job *job = client_job_new(sizeof *job, ops);
     job->healing = healing;
     job->image = image_clone(healing->controller->image);
-    job->sizes = sizes;
     const struct replica_sizes *balanced = &healing->balanced;
     if (balanced->count > 0) {
         job->balanced.count = balanced->count;
         job->balanced.items =
             arena_dup(&job->arena, balanced->items, balanced->count * sizeof *balanced->items);
     }
-    job->previous_sizes = healing->plan.sizes;
-    healing->plan.sizes = (struct replica_sizes){0};
     job->previous_age_s =
         MAX((healing->observed_ms - healing->plan.finished_ms) / 1000, GROWTH_WINDOW_MIN_S);
     LIST_FOREACH(node, &healing->moves) {
@@ -499,14 +574,32 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
         add_broker(job, registration);
     }
     job->goals = arena_array(&job->arena, HASH_COUNT(healing->goals) + 1, sizeof *job->goals);
+    return job;
+}
+
+static struct goal_plan *add_goal(struct plan_job *job, struct goal_id id, struct goal_row row,
+                                  enum goal_action action)
+{
+    struct goal_plan *plan = &job->goals[job->goal_count++];
+    *plan = (struct goal_plan){.id = id, .row = row, .action = action};
+    list_init(&plan->moves);
+    return plan;
+}
+
+/* A request for a broker takes the place of that broker's other goals. */
+static bool is_replaced_by_preview(const struct plan_job *job, struct goal_id id)
+{
+    return job->previewed != NULL && id.broker_id == job->preview.goal.broker_id &&
+           (id.broker_id != NO_BROKER || id.trigger == job->preview.goal.trigger);
+}
+
+static void submit_job(struct healing *healing, struct plan_job *job)
+{
     for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
-        if (needs_plan(healing, goal)) {
-            struct goal_plan *plan = &job->goals[job->goal_count++];
-            *plan = (struct goal_plan){.id = goal->id, .row = goal->row, .action = goal->action};
-            list_init(&plan->moves);
+        if (needs_plan(healing, goal) && !is_replaced_by_preview(job, goal->id)) {
+            add_goal(job, goal->id, goal->row, goal->action);
         }
     }
-    healing->plan.job = job;
     /* As a tenant of its own, a long plan delays no other background job. */
     struct scheduler_client *client =
         scheduler_client_new(healing->controller->env, "self-healing");
@@ -514,12 +607,53 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
     scheduler_client_unref(client);
 }
 
+static void submit_plan(struct healing *healing, struct replica_sizes sizes)
+{
+    static const struct client_job_ops ops = {"planning", run_job, adopt_plan, release_job};
+    struct plan_job *job = healing->plan.job = new_job(healing, &ops);
+    job->sizes = sizes;
+    job->previous_sizes = healing->plan.sizes;
+    healing->plan.sizes = (struct replica_sizes){0};
+    submit_job(healing, job);
+}
+
+static struct replica_sizes copy_sizes(const struct replica_sizes *from)
+{
+    struct replica_sizes copy = {.count = from->count, .capacity = from->count};
+    if (from->count > 0) {
+        copy.items = memcpy(mem_array(from->count, sizeof *from->items), from->items,
+                            from->count * sizeof *from->items);
+    }
+    return copy;
+}
+
+/* Plans as if the previewed goal had been requested. The loop never acts on the result. */
+static void submit_preview(struct healing *healing, const struct replica_sizes *sizes)
+{
+    static const struct client_job_ops ops = {"planning", run_job, adopt_preview, release_job};
+    struct plan_job *job = healing->preview.job = new_job(healing, &ops);
+    struct goal_id id = job->preview.goal = healing->preview.result.goal;
+    job->sizes = copy_sizes(sizes);
+    job->previous_sizes = copy_sizes(&healing->plan.sizes);
+    job->previewed = add_goal(job, id, (struct goal_row){.status = GOAL_REQUESTED}, ACTION_MOVE);
+    if (id.trigger == HEALING_REBUILD) {
+        job->previewed->row.cause = healing_broker_of(healing, id.broker_id)->absence;
+    } else if (id.broker_id != NO_BROKER) {
+        struct counted_broker *broker = broker_of(job, id.broker_id);
+        broker->input.cordoned = id.trigger == HEALING_DRAIN;
+        broker->is_expected_back = false;
+    }
+    healing->preview.state = PREVIEW_PLANNING;
+    submit_job(healing, job);
+}
+
 void plan_advance(struct healing *healing)
 {
     const struct image *image = healing->controller->image;
     struct disk_usage *usage = &healing->controller->disk_usage;
     ASSERT(healing->records.count == 0);
-    bool has_goals = false;
+    bool previews = healing->preview.state == PREVIEW_REQUESTED && healing->plan.exists;
+    bool has_goals = previews;
     for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
         has_goals |= needs_plan(healing, goal);
     }
@@ -532,7 +666,7 @@ void plan_advance(struct healing *healing)
                       : age_ms >= healing->plan.interval_ms + 10 * spacing_ms &&
                             (has_goals || healing->plan.offset != image_offset(image));
     if (healing->plan.job != NULL ||
-        (healing->plan.exists && !is_due && !healing->plan.awaits_sizes)) {
+        (healing->plan.exists && !is_due && !previews && !healing->plan.awaits_sizes)) {
         return;
     }
     if (has_goals && !healing->plan.awaits_sizes) {
@@ -544,13 +678,16 @@ void plan_advance(struct healing *healing)
         step_schedule(healing, SPACING_MS);
         return;
     }
+    if (previews) {
+        submit_preview(healing, &sizes);
+    }
     healing->plan.interval_ms = healing->plan.is_outdated
                                     ? INTERVAL_MIN_MS
                                     : MIN(2 * healing->plan.interval_ms, INTERVAL_MAX_MS);
     healing->plan.is_outdated = false;
     healing->plan.fingerprint = healing->fingerprint;
     healing->plan.offset = image_offset(image);
-    submit_job(healing, sizes);
+    submit_plan(healing, sizes);
 }
 
 void plan_free(struct healing *healing)
@@ -558,6 +695,10 @@ void plan_free(struct healing *healing)
     if (healing->plan.job != NULL) {
         client_job_cancel(&healing->plan.job->base);
     }
+    if (healing->preview.state == PREVIEW_PLANNING) {
+        client_job_cancel(&healing->preview.job->base);
+    }
+    arena_free(&healing->preview.result.arena);
     arena_free(&healing->plan.arena);
     replica_sizes_free(&healing->plan.sizes);
     replica_sizes_free(&healing->balanced);

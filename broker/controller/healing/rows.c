@@ -62,7 +62,8 @@ bool row_has_maintenance(const struct image *image, int32_t broker_id)
     return stored_table_has(image, STORED_MAINTENANCE, stored_key_of_broker(broker_id).text);
 }
 
-struct goal_id row_cancelled_goal(const struct stored_row *row)
+/* Returns the goal of a row of STORED_CANCELLED_MOVES, which must be readable. */
+static struct goal_id row_cancelled_goal(const struct stored_row *row)
 {
     LOCAL_ARENA(arena);
     struct stored_cancelled_move value;
@@ -84,6 +85,27 @@ bool row_pins_partition(const struct image *image, struct partition_id partition
     return row != NULL &&
            (!trigger_vacates(trigger) ||
             (row->status == STORED_READABLE && row_cancelled_goal(row).trigger == trigger));
+}
+
+/* A row yields if it could block the requested goal, even if the move was that of a similar one. */
+bool row_yields_to_request(const struct image *image, const struct stored_row *row,
+                           enum healing_trigger trigger, struct image_ids brokers)
+{
+    const struct image_partition *partition =
+        row != NULL && row->status == STORED_READABLE
+            ? image_partition_of(image, &row->parts.topic_id, row->parts.index)
+            : NULL;
+    if (partition == NULL) {
+        return false;
+    }
+    struct goal_id id = row_cancelled_goal(row);
+    bool is_obstacle =
+        !trigger_vacates(trigger) &&
+        (!trigger_vacates(id.trigger) || !ids_contain(partition->replicas, id.broker_id));
+    for (int32_t i = 0; id.trigger == trigger && i < partition->replicas.count; i++) {
+        is_obstacle |= ids_contain(brokers, partition->replicas.ids[i]);
+    }
+    return is_obstacle;
 }
 
 static bool is_goal_over(const struct image *image, struct goal_id id)

@@ -14,7 +14,24 @@ request alter_self_healing_request versions 0 flexible 0- key 20004
   # Starting a running goal again changes its limit.
   max_bytes_per_second int64 0-
   validate_only bool 0-
+  # If not 0, the request asks for the plan of one goal, and needs HEALING_START and validate_only. The
+  # client repeats it with the same id while the plan is pending. Release 0.10.0 only validates it.
+  preview_id int64 0- tag 10370 0-
 response alter_self_healing_response versions 0 flexible 0- key 20004
   throttle_time_ms int32 0-
   error_code int16 0-
   error_message string 0- null 0- default null
+  preview preview 0- tag 10370 0-
+    state int8 0-  # enum healing_preview_state
+    move_count int32 0-  # The totals include what `entries` omits.
+    move_bytes int64 0-
+    blocked_count int32 0-
+    fewer_racks_count int32 0-  # The partitions that will span fewer racks.
+    lacks_space bool 0-  # Something is blocked by a lack of disk space.
+    # The first HEALING_MAX_PREVIEW_ENTRIES moves and obstacles. A partition can have several.
+    entries []entry 0-
+      topic string 0-  # Empty for an obstacle that is not about a partition.
+      partition int32 0-
+      target_replicas []int32 0-  # The assignment after the move. Empty for an obstacle.
+      cancels bool 0-  # The move cancels the partition's reassignment.
+      cause string 0-  # Empty for a move.

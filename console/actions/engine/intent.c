@@ -79,8 +79,8 @@ void intent_send(struct admin_request *r, const struct action *a)
 char *intent_advice(const struct action *a, char out[TEXT_MAX])
 {
     return text_format(
-        out,
-        "The cluster continues by itself; repeat the command to follow it. To cancel it, run: %s",
+        out, "The cluster continues by itself; %s to follow it. To cancel it, run: %s",
+        a->plan.copies_data ? "repeat the command" : "use `barnabas healing describe`",
         model_goal_command("cancel", a->plan.healing->trigger, a->spec.broker, TEXT_BUFFER));
 }
 

@@ -1,6 +1,7 @@
 /* The commands that consist of one AlterSelfHealing request. */
 
 #include "console/actions/engine/intent.h"
+#include "console/actions/kinds/rebalance.h"
 #include "console/model/healing.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
@@ -11,7 +12,7 @@ static struct action_healing request_of(const struct action_spec *spec)
     while (kinds[operation] != spec->ops) {
         operation++;
     }
-    return (struct action_healing){operation, *(const enum healing_trigger *)spec->data,
+    return (struct action_healing){operation, ((const struct controller_plan *)spec->data)->trigger,
                                    spec->broker, .rate = spec->copy.rate};
 }
 
@@ -20,7 +21,7 @@ static enum err parse_goal(struct action_spec *spec, struct err_text *text)
     for (int i = 0; i < HEALING_TRIGGER_COUNT; i++) {
         if (strcmp(spec->args[0], healing_trigger_name(i)) == 0 &&
             spec->arg_count == 1 + healing_trigger_has_broker(i)) {
-            *(enum healing_trigger *)spec->data = (enum healing_trigger)i;
+            ((struct controller_plan *)spec->data)->trigger = (enum healing_trigger)i;
             return spec->arg_count == 1 ? ERR_NONE
                                         : action_spec_set_broker(spec, spec->args[1], text);
         }
@@ -79,6 +80,14 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
         model_goal_progress(g, action_add_detail(plan, "progress"));
         request.rate = request.rate > 0 ? request.rate : intent_own_rate(m, g);
     }
+    const struct controller_plan *planned = spec->data;
+    if (planned->is_pending) {
+        PLAN_WAIT(plan, "Waiting for the controller's plan.");
+        return true;
+    }
+    if (planned->preview != NULL) {
+        rebalance_forecast(plan, m, planned);
+    }
     PLAN_DETAIL(plan, "effect", "%s", effects[request.operation]);
     plan->volatile_rows = true;
     /* Another state can hide a pause. */
@@ -107,7 +116,7 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 
 #define KIND(ops, ...)                                                                             \
     const struct action_ops ops = {__VA_ARGS__,                                                    \
-                                   .data_size = sizeof(enum healing_trigger),                      \
+                                   .data_size = sizeof(struct controller_plan),                    \
                                    .plan = plan_request,                                           \
                                    .verify = verify,                                               \
                                    .state_label = "state",                                         \
@@ -116,6 +125,8 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
     ACTION_REGISTER(ops)
 
 KIND(action_healing_accept, .name = "healing-accept", .parse = parse_goal,
+     .query = controller_plan_query, .extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,
+     .needs.parts = 1u << MODEL_LOG_DIRS, .row = rebalance_format_row,
      .irreversible = "completed moves stay; `healing cancel` stops the others");
 KIND(action_healing_cancel, .name = "healing-cancel", .parse = parse_goal,
      .irreversible = "request or accept the work again instead");

@@ -1,4 +1,5 @@
 /* Moves all replicas off a broker. */
+#include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
@@ -14,7 +15,7 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
     rebalance_plan(plan, m,
                    (struct rebalance_goal){.kind = PLACEMENT_VACATE,
                                            .broker = b->id,
-                                           .is_delegated = rebalance_is_delegated(spec, m)},
+                                           .delegated = rebalance_delegated_plan(spec, m)},
                    false);
     rebalance_delegate(plan, spec, m, HEALING_DRAIN);
     if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
@@ -27,14 +28,22 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
 
 #define DRAIN .name = "drain", .plan = plan_drain, .empties_broker = true, REBALANCE_OPS
 
-/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    controller_plan_query(q, spec, m);
+    /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+    if (m->healing != NULL || m->awaits_healing) {
+        held_topics_query(q, spec, m);
+    } else {
+        q->data = arena_alloc(&q->arena, sizeof(struct list_deleted_topics_response));
+    }
+}
+
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops with_held_topics = {DRAIN, .query = held_topics_query};
-    if (m->healing != NULL) {
-        action_spec_set_kind(spec, &with_held_topics);
-    }
+    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .query = query};
+    controller_plan_resolve(spec, m, &asking, HEALING_DRAIN);
     return ERR_NONE;
 }
 

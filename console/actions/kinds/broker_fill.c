@@ -21,11 +21,21 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
     rebalance_plan(plan, m,
                    (struct rebalance_goal){.kind = PLACEMENT_FILL,
                                            .broker = b->id,
-                                           .is_delegated = rebalance_is_delegated(spec, m)},
+                                           .delegated = rebalance_delegated_plan(spec, m)},
                    cordoned || rebalance_refuses_broker(plan, b));
     rebalance_delegate(plan, spec, m, HEALING_FILL);
     return true;
 }
 
-ACTION_KIND(action_spread) = {
-    .name = "spread", .arguments = {action_spec_set_broker}, .plan = plan_fill, REBALANCE_OPS};
+#define FILL .name = "spread", .plan = plan_fill, REBALANCE_OPS
+
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops asking = {FILL, CONTROLLER_PLAN_OPS,
+                                             .query = controller_plan_query};
+    controller_plan_resolve(spec, m, &asking, HEALING_FILL);
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_spread) = {FILL, .arguments = {action_spec_set_broker}, .resolve = resolve};

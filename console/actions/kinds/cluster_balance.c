@@ -43,11 +43,22 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
         rebalance_plan(plan, m,
                        (struct rebalance_goal){.kind = PLACEMENT_BYTES,
                                                .broker = spec->broker,
-                                               .is_delegated = rebalance_is_delegated(spec, m)},
+                                               .delegated = rebalance_delegated_plan(spec, m)},
                        await_sizes(plan, m));
         rebalance_delegate(plan, spec, m, HEALING_REBALANCE);
     }
     return true;
 }
 
-ACTION_KIND(action_balance_bytes) = {.name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS};
+#define BALANCE_BYTES .name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS
+
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops asking = {BALANCE_BYTES, CONTROLLER_PLAN_OPS,
+                                             .query = controller_plan_query};
+    controller_plan_resolve(spec, m, &asking, HEALING_REBALANCE);
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_balance_bytes) = {BALANCE_BYTES, .resolve = resolve};

@@ -8,6 +8,8 @@
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */
 static const char cancellation[] = "cancels its reassignment";
+/* That of a replica which a drain removes, but which the controller's first plan does not list. */
+static const char postponement[] = "planned later";
 
 /* Makes `row` cancel the partition's reassignment and keep its original replicas. */
 static void cancel_move(struct action_plan *plan, const struct model_partition *p,
@@ -33,12 +35,13 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     broker_load_size_row(row, m, p);
     if (outcome.cause == PLACEMENT_CAUSE_NO_BROKER && goal.kind == PLACEMENT_REPLICATION_FACTOR) {
         row->skip_reason = "not enough live brokers";
-    } else if (outcome.cause != PLACEMENT_CAUSE_NONE) {
-        row->skip_reason = placement_cause_text(outcome.cause);
+    } else {
+        row->skip_reason = arena_strdup_or_null(&plan->arena, outcome.obstacle);
     }
-    const struct model_replica *own = model_find_replica(p, goal.broker);
-    if (goal.kind == PLACEMENT_VACATE && own != NULL && own->adding && model_known(row->before)) {
+    if (outcome.cancels) {
         cancel_move(plan, p, row);
+    } else if (goal.kind == PLACEMENT_VACATE && change == NULL && outcome.obstacle == NULL) {
+        row->detail = postponement;
     }
     if (row->skip_reason == NULL) {
         row->after = change != NULL ? change->leader : p->leader;
@@ -46,14 +49,11 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     }
 }
 
-/* Runs the planner, and adds the rows in the order of the snapshot. */
-static struct placement add_rows(struct action_plan *plan, const struct model *m,
-                                 struct rebalance_goal goal)
+static struct placement plan_locally(struct action_plan *plan, const struct model *m,
+                                     struct rebalance_goal goal, struct planning input)
 {
-    LOCAL_ARENA(scratch);
-    struct planning input = planning_of(m, &scratch);
     input.cluster.threshold_percent =
-        goal.is_delegated ? (int)MIN(m->healing->disk_threshold_percent, 100) : 0;
+        goal.delegated != NULL ? (int)MIN(m->healing->disk_threshold_percent, 100) : 0;
     for (int i = 0; i < m->broker_count && goal.kind != PLACEMENT_LEADERS; i++) {
         /* A broker that has replicas but leads none may have been evacuated for maintenance. */
         const struct model_broker *b = &m->brokers[i];
@@ -66,32 +66,65 @@ static struct placement add_rows(struct action_plan *plan, const struct model *m
                                          model_find_goal(m, HEALING_DRAIN, b->id) != NULL;
         }
     }
-    int capacity = 1;
     FOR_EACH_MUTABLE(p, input.partitions, input.cluster.partition_count) {
         p->selected =
             goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
-        capacity += p->selected;
     }
     struct action_brokers named =
         goal.broker == MODEL_NO_BROKER ? goal.brokers : (struct action_brokers){&goal.broker, 1};
-    struct placement placement =
-        placement_plan(&input.cluster,
-                       (struct placement_goal){goal.kind, named.ids, named.count,
-                                               .replication_factor = goal.replication_factor},
-                       &plan->arena);
-    const struct planning_outcome *outcome = planning_outcomes(&input, &placement, &scratch);
-    capacity = MAX(capacity, placement.count + placement.blocked_count);
-    plan->rows = arena_array(&plan->arena, (size_t)capacity, sizeof *plan->rows);
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            bool is_listed = goal.topics != NULL && goal.topics[i] && !model_is_reassigning(p);
-            if (is_listed || outcome->change != NULL || outcome->cause != PLACEMENT_CAUSE_NONE) {
-                add_row(plan, m, goal, p, *outcome);
-            }
-            outcome++;
-        }
+    return placement_plan(&input.cluster,
+                          (struct placement_goal){goal.kind, named.ids, named.count,
+                                                  .replication_factor = goal.replication_factor},
+                          &plan->arena);
+}
+
+static bool needs_row(const struct model *m, struct rebalance_goal goal,
+                      const struct model_partition *p, struct planning_outcome outcome)
+{
+    return outcome.change != NULL || outcome.obstacle != NULL || outcome.cancels ||
+           (goal.topics != NULL && goal.topics[model_find_topic(m, p->topic->name) - m->topics] &&
+            !model_is_reassigning(p)) ||
+           (goal.kind == PLACEMENT_VACATE && model_find_replica(p, goal.broker) != NULL);
+}
+
+struct plan_limits {
+    bool lacks_space;
+    int fewer_racks;
+};
+
+/* Adds the rows of the controller's plan, or else of the console's, in the order of the snapshot.
+ */
+static struct plan_limits add_rows(struct action_plan *plan, const struct model *m,
+                                   struct rebalance_goal goal)
+{
+    LOCAL_ARENA(scratch);
+    struct planning input = planning_of(m, &scratch);
+    const struct planning_outcome *outcomes;
+    struct plan_limits limits;
+    if (goal.delegated != NULL && goal.delegated->preview != NULL) {
+        outcomes = controller_plan_outcomes(goal.delegated, &input, m, &scratch);
+        limits = (struct plan_limits){goal.delegated->preview->lacks_space,
+                                      goal.delegated->preview->fewer_racks_count};
+    } else {
+        struct placement placement = plan_locally(plan, m, goal, input);
+        outcomes = planning_outcomes(&input, &placement, &scratch);
+        limits = (struct plan_limits){ARRAY_ANY(b, placement.blocked, placement.blocked_count,
+                                                b->cause == PLACEMENT_CAUSE_NO_SPACE),
+                                      placement.fewer_racks};
     }
-    return placement;
+    size_t capacity = 1;
+    const struct planning_outcome *next = outcomes;
+    FOR_EACH_PARTITION(p, m) {
+        capacity += needs_row(m, goal, p, *next++);
+    }
+    plan->rows = arena_array(&plan->arena, capacity, sizeof *plan->rows);
+    FOR_EACH_PARTITION(p, m) {
+        if (needs_row(m, goal, p, *outcomes)) {
+            add_row(plan, m, goal, p, *outcomes);
+        }
+        outcomes++;
+    }
+    return limits;
 }
 
 static void describe_changes(struct action_plan *plan)
@@ -275,33 +308,58 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
     plan->phases = 1u << ACTION_PHASE_REPLICAS | (resizes ? 0 : 1u << ACTION_PHASE_LEADERS);
     plan->needs_verification = true;
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
-    plan->batch_rows = plan->copies_data && !goal.is_delegated ? ACTION_BATCH_COPIES : 0;
-    struct placement placement = add_rows(plan, m, goal);
-    FOR_EACH(blocked, placement.blocked, placement.blocked_count) {
-        /* To run the rest of the plan would fill the disks and still not reach the goal. */
-        if (blocked->cause == PLACEMENT_CAUSE_NO_SPACE && !refused) {
-            text_add(plan->notice,
-                     "Cannot reassign: the destination brokers do not have enough "
-                     "free disk space. Free some space%s or add a broker.",
-                     goal.is_delegated ? ", raise self.healing.disk.threshold.percent" : "");
-            refused = true;
-        }
+    plan->batch_rows = plan->copies_data && goal.delegated == NULL ? ACTION_BATCH_COPIES : 0;
+    if (goal.delegated != NULL && goal.delegated->is_pending && !refused) {
+        PLAN_WAIT(plan, "Waiting for the controller's plan.");
+        return;
+    }
+    struct plan_limits limits = add_rows(plan, m, goal);
+    /* To run the rest of the plan would fill the disks and still not reach the goal. */
+    if (limits.lacks_space && !refused) {
+        text_add(plan->notice,
+                 "Cannot reassign: the destination brokers do not have enough "
+                 "free disk space. Free some space%s or add a broker.",
+                 goal.delegated != NULL ? ", raise self.healing.disk.threshold.percent" : "");
+        refused = true;
     }
     rebalance_review(plan, m, refused);
+    if (plan->possible && goal.delegated != NULL && goal.delegated->refusal != NULL) {
+        plan->possible = false;
+        text_format(plan->notice, "Cannot reassign: %s.", TEXT_SAFE(goal.delegated->refusal));
+    }
     if (plan->possible && plan->copies_data && !resizes) {
         warn_uneven_leaders(plan, m);
     }
-    if (placement.fewer_racks > 0) {
+    if (limits.fewer_racks > 0) {
         PLAN_NOTE(plan,
                   "%d partition%s will span fewer racks, because no unused rack has an available "
                   "broker.",
-                  placement.fewer_racks, text_plural(placement.fewer_racks));
+                  limits.fewer_racks, text_plural(limits.fewer_racks));
     }
+}
+
+void rebalance_forecast(struct action_plan *plan, const struct model *m,
+                        const struct controller_plan *from)
+{
+    ASSERT(from->preview != NULL);
+    plan->phases = 1u << ACTION_PHASE_REPLICAS;
+    plan->is_intent = true;
+    add_rows(plan, m, (struct rebalance_goal){.broker = MODEL_NO_BROKER, .delegated = from});
+    controller_plan_describe(plan, from);
 }
 
 bool rebalance_is_delegated(const struct action_spec *spec, const struct model *m)
 {
     return model_stores_intents(m) && !spec->copy.is_exact;
+}
+
+const struct controller_plan *rebalance_delegated_plan(const struct action_spec *spec,
+                                                       const struct model *m)
+{
+    static const struct controller_plan unasked;
+    return !rebalance_is_delegated(spec, m) ? NULL
+           : spec->ops->query != NULL       ? spec->data
+                                            : &unasked;
 }
 
 /* Replaces the forecast with the progress of the work that the controller already has. */
@@ -342,7 +400,7 @@ void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec
         attach(plan, g);
         start.rate = start.rate > 0 ? start.rate : intent_own_rate(m, g);
     } else if (plan->possible || (plan->already_applied && changes_cordon)) {
-        PLAN_DETAIL(plan, "run by", "the controller, which may choose other moves");
+        controller_plan_describe(plan, rebalance_delegated_plan(spec, m));
     } else {
         return;
     }
@@ -364,6 +422,10 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
     action_brokers_list(out, r->replicas);
     if (r->skip_reason != NULL) {
         text_add(out, ", skipped: %s", r->skip_reason);
+        return;
+    }
+    if (r->detail == postponement) {
+        text_add(out, "; %s", postponement);
         return;
     }
     if (r->before == r->after && action_brokers_equal(r->replicas, r->to_replicas)) {

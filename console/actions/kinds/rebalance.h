@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/placement/placement.h"
+#include "console/actions/kinds/controller_plan.h"
 #include "console/actions/kinds/partition_replay.h"
 
 /* A placement_goal in terms of the snapshot. */
@@ -11,8 +12,8 @@ struct rebalance_goal {
     const struct model_topic *topic;
     int replication_factor;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
-    struct action_brokers brokers; /* Their destinations. */
-    bool is_delegated;             /* See rebalance_is_delegated(). */
+    struct action_brokers brokers;           /* Their destinations. */
+    const struct controller_plan *delegated; /* See rebalance_delegated_plan(). */
 };
 
 /* Copies plan->previewed, which may be NULL, to `plan` and returns true if all its reassignments
@@ -24,9 +25,15 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
                     bool refused);
 /* Returns true if the controller is to choose and run the moves of `spec`. */
 bool rebalance_is_delegated(const struct action_spec *spec, const struct model *m);
+/* Returns what the controller has answered about such a spec. Returns NULL for any other spec. */
+const struct controller_plan *rebalance_delegated_plan(const struct action_spec *spec,
+                                                       const struct model *m);
 /* Follows rebalance_plan(). Turns the plan into an intent if the controller is to run it. */
 void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, enum healing_trigger trigger);
+/* Lists the moves of from->preview, for a request that only hands them to the controller. */
+void rebalance_forecast(struct action_plan *plan, const struct model *m,
+                        const struct controller_plan *from);
 /* Completes a plan whose rows are set: adds its totals and warnings, and decides if it can run. */
 void rebalance_review(struct action_plan *plan, const struct model *m, bool refused);
 /* Returns true, and sets plan->notice, if the broker cannot take over replicas or leaders. */

@@ -5,6 +5,7 @@
  * In the recovery phase the operator only undoes those commands that stop self-healing, and gives
  * those that the settings call for. Automatic work must finish without any. */
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/stored_tables.h"
@@ -165,6 +166,50 @@ static void start_drain(struct healing_operator *self)
     alter(self, HEALING_START, HEALING_DRAIN, any_broker(self->actor.simulation));
 }
 
+static bool note_topic(void *ctx, const struct image_topic *topic)
+{
+    if (strstr(topic->name, "numbers") != NULL) {
+        *(const struct image_topic **)ctx = topic;
+    }
+    return true;
+}
+
+/* Replaces a partition's first replica with one on a broker that is down. */
+static void reassign_to_dead_broker(struct healing_operator *self)
+{
+    struct simulation *run = self->actor.simulation;
+    const struct image_topic *topic = NULL;
+    image_each_topic(checker_committed_image(run->checker), note_topic, (void *)&topic);
+    for (int32_t id = 1; topic != NULL && id <= run->broker_count && !self->in_flight; id++) {
+        const struct image_partition *partition =
+            topic->partitions[random_below(run, topic->partition_count)];
+        unsigned allowed = 1U << id;
+        for (int32_t i = 1; i < partition->replicas.count; i++) {
+            allowed |= 1U << partition->replicas.ids[i];
+        }
+        if (server_is_absent(&run->servers[id - 1]) && !ids_contain(partition->replicas, id)) {
+            reassign(self, wire_str(topic->name), partition->partition, allowed);
+        }
+    }
+}
+
+/* The checkers see no request, so they report any move that a preview starts. */
+static void preview_goal(struct healing_operator *self)
+{
+    struct simulation *run = self->actor.simulation;
+    struct call *call =
+        call_new(self->actor.client, WIRE_ALTER_SELF_HEALING, 0, on_reassigned, self);
+    int32_t id = any_broker(run);
+    int8_t trigger = (int8_t)random_below(run, HEALING_TRIGGER_COUNT);
+    *(struct alter_self_healing_request *)call->body =
+        (struct alter_self_healing_request){.trigger = trigger,
+                                            .broker_ids = {arena_dup(&call->arena, &id, sizeof id),
+                                                           healing_trigger_has_broker(trigger)},
+                                            .validate_only = true,
+                                            .preview_id = 1};
+    send(self, call);
+}
+
 static void cancel_goal(struct healing_operator *self)
 {
     if (self->report->goals.count > 0) {
@@ -226,9 +271,11 @@ static void overrule_move(struct healing_operator *self)
 static const struct {
     void (*give)(struct healing_operator *self);
     int percent; /* The chance after each report. */
-} commands[] = {{overrule_move, 25},     {accept_proposal, 30}, {start_goal, 8},
-                {start_drain, 6},        {cancel_goal, 4},      {toggle_pause, 8},
-                {toggle_maintenance, 10}};
+} commands[] = {{overrule_move, 25},      {accept_proposal, 30},
+                {start_goal, 8},          {start_drain, 6},
+                {cancel_goal, 4},         {toggle_pause, 8},
+                {toggle_maintenance, 10}, {reassign_to_dead_broker, 20},
+                {preview_goal, 15}};
 enum { COMMAND_COUNT = sizeof commands / sizeof commands[0] };
 
 static unsigned usable_brokers(const struct simulation *run)
@@ -240,7 +287,20 @@ static unsigned usable_brokers(const struct simulation *run)
     return usable;
 }
 
-/* Another workload's reassignment may wait for a lost replica. Self-healing must leave it alone. */
+/* Returns the dead destination of a reassignment whose cancellation is plainly safe, or -1. */
+static int32_t find_dead_destination(const struct simulation *run,
+                                     const struct image_partition *partition)
+{
+    int32_t id = partition->adding.count == 1 ? partition->adding.ids[0] : -1;
+    return id > 0 && server_is_absent(&run->servers[id - 1]) && !ids_contain(partition->isr, id) &&
+                   !ids_contain(partition->elr, id) &&
+                   __builtin_popcount(usable_brokers(run)) >= run->replicas
+               ? id
+               : -1;
+}
+
+/* An operator's reassignment may wait for a lost replica. Self-healing must leave it alone, unless
+ * its destination is drained: the cluster then converges only if the drain cancels it. */
 static bool redirect_if_stuck(void *ctx, const struct image_topic *topic,
                               const struct image_partition *partition)
 {
@@ -257,7 +317,17 @@ static bool redirect_if_stuck(void *ctx, const struct image_topic *topic,
     if (is_stuck && !self->in_flight && partition->leader >= 0 &&
         !healing_owns_reassignment(checker_committed_image(run->checker), &topic->id,
                                    partition->partition)) {
-        reassign(self, wire_str(topic->name), partition->partition, allowed);
+        int32_t id = find_dead_destination(run, partition);
+        if (id > 0 && stored_table_has_drain(checker_committed_image(run->checker), id)) {
+            err_set(&run->healing->pending,
+                    "the drain of broker %d has not cancelled the reassignment of %s-%d", id,
+                    topic->name, partition->partition);
+            self->unsettled_us = sim_now_us(run->sim);
+        } else if (id > 0 && random_chance(run, 70)) {
+            alter(self, HEALING_START, HEALING_DRAIN, id);
+        } else {
+            reassign(self, wire_str(topic->name), partition->partition, allowed);
+        }
     }
     return true;
 }

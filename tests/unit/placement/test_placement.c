@@ -446,9 +446,44 @@ static void test_goals_are_safe_and_come_to_rest(void **state)
     }
 }
 
+static void test_cancels_only_a_safe_reassignment(void **state UNUSED)
+{
+    /* A move from brokers 0 and 1 to 2 and 3: s is in sync, e is eligible, and - is neither. */
+    static const struct {
+        const char *replicas;
+        int32_t leader;
+        int32_t vacated;
+        bool can_cancel;
+    } cases[] = {{"ss--", 0, 3, true},   {"s---", 0, 3, true},  {"sss-", 0, 3, true},
+                 {"s-s-", 0, 3, false},  {"s--e", 0, 3, false}, {"sss-", 2, 3, false},
+                 {"e---", -1, 3, false}, {"ss--", 0, 1, false}};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        LOCAL_ARENA(scratch);
+        struct placement_broker nodes[4];
+        struct placement_replica copies[4];
+        for (int i = 0; i < 4; i++) {
+            nodes[i] = (struct placement_broker){.id = i, .alive = i < 3};
+            copies[i] = (struct placement_replica){.broker = i,
+                                                   .in_sync = c->replicas[i] == 's',
+                                                   .eligible = c->replicas[i] == 'e',
+                                                   .adding = i >= 2,
+                                                   .removing = i < 2};
+        }
+        struct placement_partition moving = {
+            .leader = c->leader, .replicas = copies, .replica_count = 4};
+        struct placement result = placement_plan(
+            &(struct placement_cluster){nodes, 4, &moving, .partition_count = 1},
+            (struct placement_goal){PLACEMENT_VACATE, &c->vacated, .broker_count = 1}, &scratch);
+        assert_int_equal(result.blocked_count, 1);
+        assert_int_equal(result.blocked->broker, c->vacated);
+        assert_int_equal(result.blocked->can_cancel, c->can_cancel);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_cancels_only_a_safe_reassignment),
         cmocka_unit_test(test_fewest_copies_are_restored_first),
         cmocka_unit_test(test_failed_directory),
         cmocka_unit_test(test_moves_use_the_account),
