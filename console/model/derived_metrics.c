@@ -297,6 +297,15 @@ int model_replication_factor(const struct model_partition *p)
     return ARRAY_SUM(int, replica, p->replicas, p->replica_count, !replica->adding);
 }
 
+int64_t model_lowest_replication_factor(const struct model_topic *t)
+{
+    int lowest = INT_MAX;
+    FOR_EACH(p, t->partitions, t->partition_count) {
+        lowest = MIN(lowest, model_replication_factor(p));
+    }
+    return t->partition_count > 0 ? lowest : MODEL_UNKNOWN;
+}
+
 bool model_is_reassigning(const struct model_partition *p)
 {
     return ARRAY_ANY(replica, p->replicas, p->replica_count, replica->adding || replica->removing);

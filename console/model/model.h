@@ -797,6 +797,8 @@ bool model_under_replicated(const struct model_partition *p);
 bool model_is_reassigning(const struct model_partition *p);
 /* Returns the number of replicas, excluding those that a reassignment is adding. */
 int model_replication_factor(const struct model_partition *p);
+/* Returns MODEL_UNKNOWN for a topic without partitions. */
+int64_t model_lowest_replication_factor(const struct model_topic *t);
 /* Returns true if the leader is the first replica in the assignment. */
 bool model_leader_is_preferred(const struct model_partition *p);
 /* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */

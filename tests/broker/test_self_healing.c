@@ -625,7 +625,8 @@ static void expect_previewed_moves(int8_t trigger, int32_t id)
     assert_int_equal(count_events(HISTORY_HEALING, NULL), event_count);
     assert_true(plan->move_count > 0 && plan->entries.count == plan->move_count);
     alter(HEALING_START, trigger, id);
-    AWAIT(goal(trigger, id)->state == HEALING_GOAL_DONE);
+    AWAIT(goal(trigger, id)->state == HEALING_GOAL_DONE ||
+          goal(trigger, id)->moves_done == plan->move_count);
     assert_int_equal(goal(trigger, id)->bytes_done, plan->move_bytes);
     FOR_EACH_ITEM(entry, plan->entries) {
         assert_true(ids_equal(

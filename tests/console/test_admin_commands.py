@@ -277,7 +277,7 @@ class Voters(AdminTest):
         self.barnabas('quorum', 'add-voter', '2', second)
         self.assertEqual(self.voters(), {1: first, 2: second})
         self.assertIn('Nothing to do', self.barnabas('quorum', 'add-voter', '2', second))
-        self.barnabas('quorum', 'remove-voter', '2', '--confirm', '2')
+        self.assertIn('1 of 1 voters in sync, majority 1', self.barnabas('quorum', 'remove-voter', '2', '--confirm', '2'))
         self.assertEqual(self.voters(), {1: first})
         self.cluster.until('node 2 is an observer', lambda: self.json('quorum', 'describe')['observers'])
         self.barnabas('change', 'undo', 'last')

@@ -84,7 +84,7 @@ class CommandLine(unittest.TestCase):
         self.barnabas('topic describe new', 3)
         self.assertEqual(len(self.cluster.partitions('orders')), 2)
         self.assertNotIn('1209600000', self.barnabas('topic describe-config orders --format csv'))
-        self.assertIn('exceeds the replication factor of 1', self.barnabas('topic alter-config orders min.insync.replicas=5 --dry-run'))
+        self.assertIn('1 of 1 in sync at worst (orders-0), min ISR 5', self.barnabas('topic alter-config orders min.insync.replicas=5 --dry-run'))
         self.assertIn('a duration such as', self.barnabas('topic alter-config orders retention.ms=6M', 2))
 
     def test_cluster_wide_default_and_undo(self):

@@ -247,7 +247,7 @@ class Maintenance(unittest.TestCase):
         self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[2])
         self.done('change', 'undo', led['id'])
         self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[0])
-        fewer = self.done('topic', 'set-replicas', 'shop', '2')
+        fewer = self.done('topic', 'set-replicas', 'shop', '2', '--confirm', 'shop')
         self.servers.wait_in_sync('shop', 3, replicas=2)
         self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[0])
         self.done('change', 'undo', fewer['id'])

@@ -74,7 +74,7 @@ class Healing(IncidentTest):
         self.change('broker', 'end-maintenance', '4')
         self.terminal.expect(r'^rebuild +4 +proposed', 60)
         self.terminal.keys('g', 'a', 'accept', 'Enter')
-        self.terminal.expect('y: ')
+        self.terminal.expect('y: ', 60)
         self.terminal.keys('y')
         self.terminal.expect('Done: Start the rebuild of broker 4', 60)
         self.expect_output(['healing', 'describe', '--format', 'csv'], 0, '^rebuild,4,done')

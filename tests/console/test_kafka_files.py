@@ -114,7 +114,7 @@ class Files(Fixture):
         self.console('partition', 'elect', self.file([entry('orders', 1)]))
         self.expect_leaders('orders', 2, 2)
         self.assertIn('Nothing to do', self.console('partition', 'elect-unclean', self.file([entry('orders', 1)])))
-        self.console('partition', 'reassign', '@' + self.path('back'))
+        self.console('partition', 'reassign', '@' + self.path('back'), '--confirm', 'cluster')
         self.expect_replicas('orders', [1], [1])
         for bad, reason in [(entry('orders', 1, replicas=[9]), 'orders-1: broker 9 does not exist'),
                             (entry('orders', 2, replicas=[1]), 'orders-2: the partition does not exist'),

@@ -157,7 +157,7 @@ def test_a_lost_name_does_not_prevent_a_failover():
     cluster = Cluster(3, controllers=1, own_hosts=True)
     use_internal_listener(cluster, 'PLAINTEXT')
     start_with_topic(cluster)
-    cluster.command('partition', 'reassign', 'orders-0', '2,3')
+    cluster.command('partition', 'reassign', 'orders-0', '2,3', '--confirm', 'orders')
     cluster.command('partition', 'lead', 'orders-0', '2')
     hosts = cluster.network.hosts_file
     hosts.write_text(hosts.read_text().replace('10.77.0.4 ', '10.77.0.2 '))

@@ -111,7 +111,7 @@ def test_a_broker_that_is_down_and_returns_after_its_drain(cluster):
     assert '--confirm held' in run(cluster, 'set-aside purge topic=held', None).text
     done = run(cluster, 'set-aside purge topic=held --confirm held', None)
     assert done.returncode != 0 and 'broker 3 left out' in done.text and '2 of 2 erased' in done.text, done.text
-    run(cluster, 'partition reassign orders-0 1,2')
+    run(cluster, 'partition reassign orders-0 1,2 --confirm orders')
     cluster.broker(3).start()
     cluster.until('a reclaimable stray', lambda: 'reclaimable' in run(cluster, 'set-aside list orders', None).text)
     assert 'set aside on broker 3' in run(cluster, 'cluster check --wait').text

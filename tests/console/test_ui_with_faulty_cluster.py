@@ -205,11 +205,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 return [[r['broker'] for r in p['replicas']] for p in json.loads(once(mock, 'partitions', '--format', 'json')[1])]
             before = replicas()
             for count in '3', '1':
-                done = command(mock, folder, 'topic', 'set-replicas', 'orders', count)
+                done = command(mock, folder, 'topic', 'set-replicas', 'orders', count, '--confirm', 'orders')
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 self.assertEqual({len(p) for p in replicas()}, {int(count)})
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
-                done = command(mock, folder, 'change', 'undo', 'last')
+                done = command(mock, folder, 'change', 'undo', 'last', '--confirm', 'orders')
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 # The console prints the Kafka CLI commands that are equivalent to the undo. No leader changes, so
                 # they must not include an election.

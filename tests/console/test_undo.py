@@ -76,7 +76,7 @@ def partitions():
 
 
 def reassign(name, replicas):
-    run('partition reassign %s %s' % (name, ','.join(map(str, replicas))))
+    run('partition reassign %s %s --confirm %s' % (name, ','.join(map(str, replicas)), name.rpartition('-')[0]))
     wait_for('the reassignment of ' + name, lambda: partitions()[name][0] == list(replicas))
 
 
@@ -244,8 +244,8 @@ class Elsewhere:
     path: str
 
 
-def of_partitions(arguments, prepare=apply_layout):
-    return Reversible(arguments, partitions, reassign_elsewhere, prepare)
+def of_partitions(arguments, prepare=apply_layout, **options):
+    return Reversible(arguments, partitions, reassign_elsewhere, prepare, **options)
 
 
 def of_settings(noun, target, key, other):
@@ -260,7 +260,7 @@ ACTIONS = {
     'partition lead': of_partitions('t-0 1'),
     'partition elect': of_partitions('t'),
     'partition reassign': of_partitions('t-0 1,3'),
-    'topic set-replicas': of_partitions('t 3'),
+    'topic set-replicas': of_partitions('t 3', confirm='t'),
     'broker evacuate': of_partitions('1'),
     'broker return-leaders': of_partitions('2', lambda: (apply_layout(), run('broker evacuate 2'))),
     'broker drain': of_partitions('2'),

@@ -52,7 +52,7 @@ class Disaster(unittest.TestCase):
         topics = dict(DIVERGING)
         old.run('cluster alter-config remote.backup.election.timeout.ms=0 --confirm cluster')  # Broker 2 would load them.
         for topic in topics:
-            old.run('partition reassign %s-0 1,2' % topic)
+            old.run('partition reassign %s-0 1,2 --confirm %s' % (topic, topic))
         old.broker(2).stop()
         for topic in topics:
             old.write(topic, 0, 'discarded', 30)

@@ -361,7 +361,7 @@ def compare_partitions(s):
     def reorder(name):
         s.create(name)
         s.must(reassignment([2, 1], topic=name))
-    s.compare(s.create, settled, *(('partition reassign @-0 ' + ','.join(map(str, replicas)), reassignment(replicas))
+    s.compare(s.create, settled, *(('partition reassign @-0 --confirm @ ' + ','.join(map(str, replicas)), reassignment(replicas))
                                    for replicas in ([1, 3], [1, 2, 3], [3], [2, 1], [1, 2], [1, 1], [1, 9])),
               ('partition reassign @-5 1,2', reassignment([1, 2], 5)))
     elect = 'elect --topic @ --election-type %s --partition %d'

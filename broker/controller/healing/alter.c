@@ -97,34 +97,41 @@ static void forget_cancelled_moves(struct alteration *self)
     }
 }
 
+static void check_start(struct alteration *self, struct goal_id id, const struct goal *goal,
+                        const struct healing_broker *broker)
+{
+    if (id.trigger != HEALING_DRAIN && row_has_maintenance(self->image, id.broker_id)) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is marked as in maintenance; end its maintenance first",
+               id.broker_id);
+    } else if (id.trigger == HEALING_REBUILD && broker->absence == CAUSE_NONE && goal == NULL) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is running and has lost no replica; to empty it, drain it",
+               id.broker_id);
+    } else if (id.trigger == HEALING_FILL && stored_table_has_drain(self->image, id.broker_id)) {
+        /* A preview assumes that the client cancels the drain first. */
+        if (self->request->preview_id == 0) {
+            REFUSE(self, INVALID_REQUEST,
+                   "broker %" PRId32 " is drained or being drained; cancel the drain first",
+                   id.broker_id);
+        }
+    } else if (id.trigger == HEALING_FILL && !broker->is_usable) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is down or cordoned, so it cannot receive replicas",
+               id.broker_id);
+    } else if (goal == NULL && HASH_COUNT(self->healing->goals) >= GOALS_MAX) {
+        REFUSE(self, INVALID_REQUEST,
+               "the cluster already has %d self-healing goals; cancel some first", GOALS_MAX);
+    }
+}
+
 static void start_goal(struct alteration *self, int32_t broker_id)
 {
     struct controller *controller = self->healing->controller;
     struct goal_id id = {(enum healing_trigger)self->request->trigger, broker_id};
     const struct goal *goal = goal_find(self->healing, id);
     const struct healing_broker *broker = healing_broker_of(self->healing, broker_id);
-    if (id.trigger != HEALING_DRAIN && row_has_maintenance(self->image, broker_id)) {
-        REFUSE(self, INVALID_REQUEST,
-               "broker %" PRId32 " is marked as in maintenance; end its maintenance first",
-               broker_id);
-    } else if (id.trigger == HEALING_REBUILD && broker->absence == CAUSE_NONE && goal == NULL) {
-        REFUSE(self, INVALID_REQUEST,
-               "broker %" PRId32 " is running and has lost no replica; to empty it, drain it",
-               broker_id);
-    } else if (id.trigger == HEALING_FILL && stored_table_has_drain(self->image, broker_id)) {
-        /* A preview assumes that the client cancels the drain first. */
-        if (self->request->preview_id == 0) {
-            REFUSE(self, INVALID_REQUEST,
-                   "broker %" PRId32 " is drained or being drained; cancel the drain first",
-                   broker_id);
-        }
-    } else if (id.trigger == HEALING_FILL && !broker->is_usable) {
-        REFUSE(self, INVALID_REQUEST,
-               "broker %" PRId32 " is down or cordoned, so it cannot receive replicas", broker_id);
-    } else if (goal == NULL && HASH_COUNT(self->healing->goals) >= GOALS_MAX) {
-        REFUSE(self, INVALID_REQUEST,
-               "the cluster already has %d self-healing goals; cancel some first", GOALS_MAX);
-    }
+    check_start(self, id, goal, broker);
     struct goal_row previous = goal != NULL ? goal->row : (struct goal_row){.status = GOAL_DONE};
     self->only_changes_rate = previous.status == GOAL_REQUESTED &&
                               goal->state == HEALING_GOAL_RUNNING &&

@@ -17,6 +17,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/replica_loss.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/freshness.h"
@@ -223,6 +224,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     await_first_poll(plan, m);
     review_new_leaders(plan, m, a->spec.undo);
     if (exists && plan->possible) {
+        replica_loss_review(plan, &a->spec, m);
         consequences_review(plan, a, m);
     }
     return exists;

@@ -221,13 +221,6 @@ bool action_cluster_fresh(const struct action_spec *spec, const struct model *m,
  * after `since_ms`. */
 bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
                                 int64_t since_ms, char why[TEXT_MAX]);
-/* Appends a warning if changing the replication factor from `old_count` to `count` puts durability
- * or acks=all writes at risk. */
-void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64_t min_isr);
-/* Returns true if adding a replica to `p` would block acks=all writes until that replica catches
- * up. Kafka caps min.insync.replicas at the replica count. Adding a replica therefore can raise the
- * effective minimum before the ISR has grown. */
-bool action_copy_blocks_writes(const struct model_partition *p);
 /* Returns true if the broker is known to have less than `bytes` of free disk space. */
 bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes);
 /* Marks the plan as waiting for the DescribeConfigs response for `resource` (such as "broker 2").

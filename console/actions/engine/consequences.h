@@ -16,6 +16,8 @@
 #include "console/actions/engine/action.h"
 
 enum effect_type {
+    EFFECT_REMOVES_BROKER,
+    EFFECT_REMOVES_VOTER,   /* broker: the node id */
     EFFECT_REMOVES_TOPIC,   /* topic */
     EFFECT_REMOVES_RECORDS, /* topic, partition, and the offsets [from, to) */
     /* key, old_value, new_value; and topic, or else broker, which is MODEL_NO_BROKER for the

@@ -210,24 +210,6 @@ void action_warn_hidden_topics(struct action_plan *plan, const struct model *m)
     }
 }
 
-bool action_copy_blocks_writes(const struct model_partition *p)
-{
-    return model_known(p->topic->min_insync) && p->topic->min_insync > p->replica_count &&
-           model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
-}
-
-void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64_t min_isr)
-{
-    if (count == 1 && old_count > 1) {
-        text_add(notice, "With replication factor 1, losing the broker loses the data.");
-    } else if (count < old_count && model_known(min_isr) && min_isr > count) {
-        text_add(notice,
-                 "The topic has min.insync.replicas=%" PRId64
-                 ": acks=all writes will fail whenever a replica is out of sync.",
-                 min_isr);
-    }
-}
-
 const char *action_reassign_advice(enum kafka_error code)
 {
     switch (code) {

@@ -478,7 +478,6 @@ static void warn_dead_letter_topic(const struct planner *pl)
 static void add_warnings(const struct planner *pl, const char *name)
 {
     struct action_plan *plan = pl->plan;
-    int fewest_replicas = 0;
     if (pl->removes_unlisted) {
         PLAN_NOTE(plan, "The broker does not list one of these configs; check its spelling.");
         plan->irreversible = "the broker did not report the old value";
@@ -497,16 +496,6 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (has_pattern(pl->spec) && !pl->spec->undo) {
         action_warn_hidden_topics(plan, pl->model);
     }
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct config_row *row = plan->rows[i].data;
-        const struct model_topic *t =
-            row->topic == NULL ? NULL : model_find_topic(pl->model, row->topic);
-        int replicas =
-            t == NULL || t->partition_count == 0 ? 0 : model_replication_factor(t->partitions);
-        fewest_replicas =
-            fewest_replicas == 0 || replicas < fewest_replicas ? replicas : fewest_replicas;
-    }
-    config_list_warn_min_isr(pl->changes, fewest_replicas, plan->notice);
 }
 
 static bool plan_changes(struct action_plan *plan, const struct action_spec *spec,

@@ -2,6 +2,7 @@
 
 #include "common/wire/messages/unregister_broker.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
@@ -29,6 +30,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
     } else {
         PLAN_ALLOW(plan, "The broker will register again if it is restarted.");
         (void)held_topics_warn_stranded(spec, plan->notice);
+        PLAN_EFFECT(plan, EFFECT_REMOVES_BROKER);
         text_format(plan->confirm_name, "%s", id);
     }
     return true;

@@ -124,13 +124,6 @@ static void add_warnings(struct action_plan *plan, struct action_brokers target,
     if (target.count == 0) {
         return;
     }
-    action_warn_replicas(plan->notice, target.count, p->replica_count, p->topic->min_insync);
-    if (adds > 0 && action_copy_blocks_writes(p)) {
-        PLAN_NOTE(plan,
-                  "Writes with acks=all will fail until the new replicas catch up, because "
-                  "min.insync.replicas=%" PRId64 ".",
-                  p->topic->min_insync);
-    }
     if (adds > 0 && p->leader == MODEL_NO_BROKER) {
         PLAN_NOTE(plan, "The partition is offline; copying starts when it has a leader.");
     }

@@ -6,6 +6,7 @@
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/remove_raft_voter.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
@@ -154,6 +155,7 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
                    voter->node == m->quorum.leader
                        ? "This node is the leader, so the others will elect a new one. "
                        : "");
+        PLAN_EFFECT(plan, EFFECT_REMOVES_VOTER, .broker = spec->broker);
         text_format(plan->confirm_name, "%d", (int)spec->broker);
     }
 }
@@ -183,10 +185,9 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
                                   directory_of(plan, find_node(m, spec->broker, true)))) {
         (adds ? plan_addition : plan_removal)(plan, spec, m, name);
     }
-    if (plan->possible) {
-        int after = voters + (adds ? 1 : -1);
-        PLAN_DETAIL(plan, "voters", "%d -> %d, of which %d may fail", voters, after,
-                    (after - 1) / 2);
+    if (plan->possible && adds) {
+        PLAN_DETAIL(plan, "voters", "%d -> %d, of which %d may fail", voters, voters + 1,
+                    voters / 2);
     }
     return true;
 }

@@ -130,7 +130,6 @@ static struct plan_limits add_rows(struct action_plan *plan, const struct model 
 static void describe_changes(struct action_plan *plan)
 {
     struct broker_totals copies = {0};
-    struct broker_totals deletes = {0};
     int64_t skipped_bytes = 0;
     const char *bound = "";
     bool sets_dirs = false;
@@ -141,16 +140,7 @@ static void describe_changes(struct action_plan *plan)
         for (int k = 0; k < action_row_copies(row); k++) {
             skipped_bytes = model_sum(skipped_bytes, row->skipped_bytes);
         }
-        for (int k = row->to_replicas.count; k < row->replicas.count; k++) {
-            deletes.replicas++;
-            deletes.bytes = model_sum(deletes.bytes, row->size_bytes);
-        }
         bound = row->skip_reason == NULL && !model_known(row->size_bytes) ? "more than " : bound;
-    }
-    if (deletes.replicas > 0) {
-        PLAN_DETAIL(
-            plan, "deletes", "%d replica%s, %s%s in total, once the remaining replicas are in sync",
-            deletes.replicas, text_plural(deletes.replicas), bound, TEXT_SIZE(deletes.bytes));
     }
     char *text = action_add_detail(plan, "copies");
     if (copies.replicas == 0) {
@@ -166,23 +156,6 @@ static void describe_changes(struct action_plan *plan)
     if (skipped_bytes > 0) {
         PLAN_DETAIL(plan, "skips", "%s of local data that is in remote storage",
                     TEXT_SIZE(skipped_bytes));
-    }
-}
-
-/* Warns about partitions that will reject acks=all writes during the reassignment. */
-static void warn_blocked(struct action_plan *plan, const struct model *m)
-{
-    int blocked = 0;
-    for (int i = 0; i < plan->row_count && plan->copies_data; i++) {
-        const struct action_row *row = &plan->rows[i];
-        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        blocked += action_row_copies(row) > 0 && action_copy_blocks_writes(p);
-    }
-    if (blocked > 0) {
-        PLAN_NOTE(plan,
-                  "%d partition%s will reject acks=all writes until the new replicas catch up, "
-                  "because min.insync.replicas exceeds the current replica count.",
-                  blocked, text_plural(blocked));
     }
 }
 
@@ -214,7 +187,7 @@ bool rebalance_refuses_broker(struct action_plan *plan, const struct model_broke
     return unavailable;
 }
 
-static void validate(struct action_plan *plan, const struct model *m)
+static void validate(struct action_plan *plan)
 {
     plan->possible = plan->change_count > 0;
     int skipped = ARRAY_SUM(int, row, plan->rows, plan->row_count, row->skip_reason != NULL);
@@ -226,7 +199,6 @@ static void validate(struct action_plan *plan, const struct model *m)
         text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.", skipped,
                  text_plural(skipped));
     }
-    warn_blocked(plan, m);
 }
 
 static bool is_applicable(const struct action_plan *previewed, const struct action_row *row,
@@ -265,6 +237,9 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m)
     *plan = *previewed;
     plan->arena = own;
     plan->details[0] = cluster;
+    /* The consequence step runs again. */
+    plan->consequence_count = plan->figure_count = 0;
+    memset(plan->consequences, 0, sizeof plan->consequences);
     plan->rows =
         arena_dup(&plan->arena, previewed->rows, (size_t)previewed->row_count * sizeof *plan->rows);
     return true;
@@ -275,7 +250,7 @@ void rebalance_review(struct action_plan *plan, const struct model *m, bool refu
     describe_changes(plan);
     broker_load_project(plan, m);
     if (!refused && !fills_disk(plan, m)) {
-        validate(plan, m);
+        validate(plan);
     }
 }
 

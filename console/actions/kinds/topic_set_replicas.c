@@ -11,7 +11,6 @@ static enum err set_factor(struct action_spec *spec, const char *word, struct er
 static bool plan_replicas(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {
-    char warning[TEXT_MAX] = "";
     int factor = *(const int32_t *)spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL || rebalance_reuse(plan, m)) {
@@ -23,10 +22,6 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
                    (struct rebalance_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER, t,
                                            .replication_factor = factor},
                    false);
-    action_warn_replicas(warning, factor, factor + 1, t->min_insync);
-    if (plan->possible && warning[0] != '\0') {
-        PLAN_NOTE(plan, "%s", warning);
-    }
     return true;
 }
 

@@ -201,8 +201,7 @@ struct field_table reassignment_fields = TABLE(
 #define OWNER struct model_topic
 GETTER(get_topic_partitions,
        it->error == NULL ? it->partition_count : it->denied ? MODEL_DENIED : MODEL_UNKNOWN)
-GETTER(get_topic_replication_factor,
-       it->partition_count > 0 ? model_replication_factor(it->partitions) : MODEL_UNKNOWN)
+GETTER(get_topic_replication_factor, model_lowest_replication_factor(it))
 GETTER(get_topic_size_bytes, totals_topic_size(m, it))
 GETTER(get_topic_tiering,
        value_object(tiering_totals_of(it).remote_bytes.number != MODEL_NONE ? it : NULL))
@@ -222,7 +221,7 @@ struct field_table topic_fields = TABLE(
     {3, AT(internal), FIELD_FLAG, JSON("internal", FLAG, "True for an internal topic")},
     {DERIVED(get_topic_partitions), OUTPUT("partitions", COUNT, "partitions", "Partition count")},
     {DERIVED(get_topic_replication_factor), OUTPUT("replication_factor", COUNT, "replicas",
-        "Replica count of the first partition, excluding replicas that are being added")},
+        "Lowest replica count of any partition, excluding replicas that are being added")},
     {6, AT(min_insync), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("min_insync_replicas", COUNT, "min ISR", "The value of `min.insync.replicas`")},
     {DERIVED(get_topic_size_bytes), .is_exact_in_json = true, OUTPUT("size_bytes", BYTES, "size",

@@ -25,6 +25,12 @@ static int count_unresponsive_leaders(const struct row *row)
                      model_leader_is_unresponsive(of->m, partition));
 }
 
+static bool has_uneven_replicas(const struct model_topic *t)
+{
+    return ARRAY_ANY(p, t->partitions, t->partition_count,
+                     model_replication_factor(p) != model_replication_factor(t->partitions));
+}
+
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct consumers *of = row->owner;
@@ -46,6 +52,8 @@ static void state_value(const struct row *row, struct cell *c)
         faulty = tiering_totals_of(t).failing_count;
     } else if (worst == MODEL_HEALTHY && backup_misses_target(backup_totals_of(t))) {
         cell_styled(c, STYLE_WARNING, "backup overdue");
+    } else if (worst == MODEL_HEALTHY && has_uneven_replicas(t)) {
+        cell_styled(c, STYLE_WARNING, "uneven replicas");
     } else {
         cell_styled(c, view_fault_style(worst), model_fault_name(worst));
     }

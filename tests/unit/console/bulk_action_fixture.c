@@ -36,7 +36,7 @@ static void add_replicas(struct model *m, struct model_partition *p, const struc
         r[k].broker = from->replicas[k];
         r[k].in_sync = r[k].broker != from->out_of_sync && r[k].broker != s->down;
         r[k].size_bytes = r[k].broker == s->size_unknown ? MODEL_UNKNOWN : 1 << 20;
-        r[k].adding = from->moving && k == count - 1;
+        r[k].adding = (from->moving && k == count - 1) || r[k].broker == from->joining;
         r[k].removing = r[k].broker == from->leaving;
     }
 }
@@ -114,6 +114,9 @@ void bulk_confirm(struct cluster_state *s, struct action *a, const struct action
     assert_int_equal(e, ERR_NONE);
     action_mark_drawn(a, true, action_row_count(a));
     assert_true(action_handle_key(a, 'y', CONFIRMED_MS));
+    if (a->state == ACTION_TYPING) {
+        assert_true(action_submit_name(a, "orders", CONFIRMED_MS));
+    }
     bulk_deliver_snapshot(s, a, AFTER_MS);
     assert_int_equal(a->state, ACTION_READY);
 }
@@ -141,7 +144,7 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
                 }
             }
             memset(p->replicas + count, 0, (size_t)(3 - count) * sizeof *p->replicas);
-            p->leaving = 0;
+            p->leaving = p->joining = 0;
         } else {
             memset(p->replicas, 0, sizeof p->replicas);
             for (int k = 0; k < row->to_replicas.count; k++) {
@@ -152,7 +155,7 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
                 p->leader == MODEL_NO_BROKER || action_brokers_contain(row->to_replicas, p->leader)
                     ? p->leader
                     : p->replicas[0];
-            p->leaving = 0;
+            p->leaving = p->joining = 0;
         }
     }
     action_sent(a);

@@ -12,6 +12,7 @@ struct bulk_partition {
     int32_t out_of_sync; /* The id of a replica that is outside the ISR, or 0 for none. */
     int32_t leaving;     /* The broker that an ongoing reassignment removes. */
     bool moving;
+    int32_t joining; /* The broker that it adds, unless that is the last one and `moving` is set. */
 };
 
 struct cluster_state {

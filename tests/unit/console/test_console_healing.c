@@ -10,6 +10,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
+#include "console/actions/kinds/controller_plan.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/broker_advice.h"
@@ -327,7 +328,7 @@ static void test_view_shows_a_recorded_report(void **state)
     assert_false(shows("orders"));
     keys("jaaccept\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    assert_int_equal(ui.action.plan.healing->trigger, HEALING_RACK);
+    assert_int_equal(((struct controller_plan *)ui.action.spec.data)->trigger, HEALING_RACK);
     assert_int_equal(mismatches, 0);
 }
 

@@ -410,7 +410,8 @@ static void test_undo_cancels_ongoing_reassignment(void **state)
     undo_last();
     assert_true(panel_contains(&action, "a reassignment is in progress"));
     assert_false(action.plan.possible);
-    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
+    cluster.p[0] =
+        (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1, .joining = 4};
     undo_last();
     assert_true(panel_contains(&action, "orders-0  leader 2; replicas 4,2 -> 1,2"));
     action_mark_drawn(&action, true, 1);

@@ -161,7 +161,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4:partition reassign 1,3");
+    keys("4:partition reassign 1,3,2");
     rename_topic("__consumer_offsets", "first");
     keys("\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
@@ -384,7 +384,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"U1:partition lead orders:0 2\n", "Make broker 2 the leader of orders-0"},
         {"4gj:partition lead 1\n", "Make broker 1 the leader of orders-1"},
         {"4g:partition lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
-        {"1:partition reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
+        {"1:partition reassign orders:1 1,2,3\n", "Reassign the replicas of orders-1"},
         {"1:partition elect-unclean orders:1\n", "Preparing the change"},
         {"1:group reset audit latest\n", "Reset the offsets of group audit"},
         {"5G:group reset audit latest orders\n", "Reset the offsets of group audit"},

@@ -111,6 +111,9 @@ static struct action confirmed(struct cluster_state s, const char *words)
     struct action a = opened(s, words);
     action_mark_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
+    if (a.state == ACTION_TYPING) {
+        assert_true(action_submit_name(&a, "orders", CONFIRMED_MS));
+    }
     assert_int_equal(a.state, ACTION_CHECKING);
     return a;
 }
@@ -158,8 +161,8 @@ static void test_preview(void **state)
          {"2,1,4 (the leader will change)", "4 (1.0 MiB to copy)", "3, once the target replicas",
           "2,3,1, leader 3"}},
         {"1,3,2", {"1,3,2", "none; no data is copied", "none", "y: apply"}},
-        {"3", {"With replication factor 1", "2,1, once the target replicas", "", ""}},
-        {"3,2", {"y: apply", "1, once", "none; no data is copied", ""}},
+        {"3", {"1 of 1 in sync", "2,1, once the target replicas", "", ""}},
+        {"3,2", {"type the name", "1, once", "none; no data is copied", ""}},
         {"3,2,1,4", {"4 (1.0 MiB", "none", "", ""}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -171,18 +174,19 @@ static void test_preview(void **state)
         }
         assert_true(a.plan.possible);
         action_mark_drawn(&a, true, 0);
-        assert_false(action_handle_key(&a, '\n', CONFIRMED_MS));
+        assert_false(
+            action_handle_key(&a, a.plan.confirm_name[0] != '\0' ? '\033' : '\n', CONFIRMED_MS));
         action_free(&a);
     }
     struct cluster_state strict = defaults;
     strict.min_insync = 3;
     struct action a = opened(strict, "2,3");
-    assert_true(panel_contains(&a, "The topic has min.insync.replicas=3"));
+    assert_true(panel_contains(&a, "min ISR 3"));
     assert_true(a.plan.possible);
     action_free(&a);
     a = opened((struct cluster_state){.leader = 2, .replicas = {2}, .min_insync = 2}, "3");
     assert_true(
-        panel_contains(&a, "Writes with acks=all will fail until the new replicas catch up"));
+        panel_contains(&a, "1 partition will reject acks=all writes until the new replicas"));
     action_free(&a);
     struct cluster_state offline = defaults;
     offline.leader = MODEL_NO_BROKER;

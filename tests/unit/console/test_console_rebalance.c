@@ -320,8 +320,8 @@ static void test_replication_factor_change(void **state)
     assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
     assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2,3,4; 1.0 MiB"));
     open_replicas("2");
-    assert_true(panel_contains(
-        &action, "12 replicas, 12.0 MiB in total, once the remaining replicas are in sync"));
+    assert_true(
+        panel_contains(&action, "12 replicas (12.0 MiB); 12 partitions will have fewer copies"));
     for (int i = 0; i < action.plan.row_count; i++) {
         const struct action_row *row = &action.plan.rows[i];
         assert_int_equal(row->to_replicas.count, 2);
@@ -333,7 +333,7 @@ static void test_replication_factor_change(void **state)
     }
     action_free(&action);
     open_replicas("1");
-    assert_true(panel_contains(&action, "With replication factor 1"));
+    assert_true(panel_contains(&action, "1 of 1 in sync"));
 }
 
 /* A drain must not time out while replicas are still being copied, and must tolerate leader changes
@@ -392,6 +392,7 @@ static void test_needed_replica_is_not_removed(void **state)
         assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2; 1.0 MiB"));
         action_mark_drawn(&action, true, 12);
         assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+        assert_true(action_submit_name(&action, "orders", CONFIRMED_MS));
         cluster.p[0].out_of_sync = i == 1 ? 2 : i == 2 ? 0 : 3;
         cluster.p[0].leader = i == 2 ? 3 : 1;
         bulk_deliver_snapshot(&cluster, &action, AFTER_MS);

@@ -204,7 +204,8 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
     action_free(&action);
     assert_int_equal(journal_load(journal, "last", &entry, &why), ERR_NONE);
     spec = parse_spec(entry, true);
-    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
+    cluster.p[0] =
+        (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1, .joining = 4};
     const struct model *m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);

@@ -1,0 +1,205 @@
+#include "console/actions/engine/replica_loss.h"
+
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/consequences.h"
+
+/* A partition after the change. */
+struct remainder {
+    const struct model_partition *partition;
+    int copies;
+    int in_sync;
+    int64_t min_isr; /* May be unknown. */
+};
+
+struct tally {
+    int deleted_copies;
+    int unsized_copies; /* Those of them whose size is unknown. */
+    int64_t deleted_bytes;
+    int reduced_partitions;   /* Their replication factor falls. */
+    int stalled_partitions;   /* They reject acks=all writes until their new replicas catch up. */
+    struct remainder weakest; /* Its `partition` is NULL if the plan affects none. */
+};
+
+/* Returns how many in-sync copies may fail before acks=all writes do. Kafka caps the minimum at the
+ * number of replicas (Partition.effectiveMinIsr). */
+static int64_t count_spare_copies(struct remainder r)
+{
+    return r.in_sync - MIN(MAX(r.min_isr, 1), r.copies);
+}
+
+static void add_remainder(struct tally *tally, struct remainder r)
+{
+    int64_t difference = count_spare_copies(r) - count_spare_copies(tally->weakest);
+    if (tally->weakest.partition == NULL || difference < 0 ||
+        (difference == 0 && r.in_sync < tally->weakest.in_sync)) {
+        tally->weakest = r;
+    }
+}
+
+static void add_reassignment(struct tally *tally, const struct model_partition *p,
+                             struct action_brokers target, int64_t min_isr)
+{
+    struct remainder after = {p, target.count, target.count, min_isr};
+    int kept = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (action_brokers_contain(target, r->broker)) {
+            kept++;
+            after.in_sync -= !r->in_sync && (!r->adding || r->offline);
+        } else {
+            tally->deleted_copies++;
+            tally->unsized_copies += !model_known(r->size_bytes);
+            tally->deleted_bytes = model_sum(tally->deleted_bytes, r->size_bytes);
+        }
+    }
+    tally->reduced_partitions += target.count < model_replication_factor(p);
+    /* A new replica raises a capped minimum before it has joined the ISR. */
+    tally->stalled_partitions += kept < target.count && p->topic->min_insync > p->replica_count &&
+                                 model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
+    if (kept != p->replica_count || kept != target.count || min_isr > p->topic->min_insync) {
+        add_remainder(tally, after);
+    }
+}
+
+/* Without the topic's configs, only a value other than the default shows that it has its own. */
+static bool inherits_min_isr(const struct model_topic *t, const struct effect *e)
+{
+    return t->overrides != NULL
+               ? model_find_setting(t->overrides, e->key) == NULL
+               : e->old_value == NULL || t->min_insync == strtol(e->old_value, NULL, 10);
+}
+
+/* Returns the new min.insync.replicas of each topic of the snapshot, or 0 if the plan sets none. */
+static int64_t *find_new_min_isrs(const struct action_plan *plan, const struct model *m,
+                                  struct arena *arena)
+{
+    int64_t *values = arena_array(arena, (size_t)m->topic_count + 1, sizeof *values);
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        if (e->type != EFFECT_CHANGES_SETTING || !str_equal(e->key, "min.insync.replicas") ||
+            e->new_value == NULL) {
+            continue;
+        }
+        int64_t value = strtol(e->new_value, NULL, 10);
+        const struct model_topic *named = e->topic != NULL ? model_find_topic(m, e->topic) : NULL;
+        if (named != NULL) {
+            values[named - m->topics] = value;
+        }
+        for (int i = 0; e->topic == NULL && i < m->topic_count; i++) {
+            values[i] = values[i] == 0 && inherits_min_isr(&m->topics[i], e) ? value : values[i];
+        }
+    }
+    return values;
+}
+
+static struct tally count_copies(struct action_plan *plan, const struct model *m)
+{
+    LOCAL_ARENA(scratch);
+    struct tally tally = {0};
+    const int64_t *new_min_isrs = find_new_min_isrs(plan, m, &scratch);
+    bool *is_reassigned = arena_array(&scratch, (size_t)m->topic_count + 1, sizeof(bool));
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        const struct model_partition *p = action_row_needs(plan, row, ACTION_PHASE_REPLICAS)
+                                              ? model_find_partition(m, row->topic, row->partition)
+                                              : NULL;
+        if (p != NULL) {
+            ptrdiff_t i = model_find_topic(m, row->topic) - m->topics;
+            is_reassigned[i] = true;
+            add_reassignment(&tally, p,
+                             row->to_replicas.count > 0 ? row->to_replicas
+                                                        : action_original_replicas(plan, p),
+                             new_min_isrs[i] > 0 ? new_min_isrs[i] : p->topic->min_insync);
+        }
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        bool is_raised = !is_reassigned[i] && new_min_isrs[i] > MAX(t->min_insync, 1);
+        FOR_EACH(p, t->partitions, is_raised ? t->partition_count : 0) {
+            add_remainder(&tally, (struct remainder){p, p->replica_count, model_in_sync_count(p),
+                                                     new_min_isrs[i]});
+        }
+    }
+    return tally;
+}
+
+static void describe_deletions(struct action_plan *plan, const struct tally *tally)
+{
+    char *line = consequences_add_line(plan, "deletes");
+    text_add(line, "%d replica%s (%s)", tally->deleted_copies, text_plural(tally->deleted_copies),
+             tally->unsized_copies == tally->deleted_copies
+                 ? "size unknown"
+                 : TEXT_FORMAT("%s%s", tally->unsized_copies > 0 ? "at least " : "",
+                               TEXT_SIZE(tally->deleted_bytes)));
+    if (tally->reduced_partitions > 0) {
+        text_add(line, "; %d partition%s will have fewer copies", tally->reduced_partitions,
+                 text_plural(tally->reduced_partitions));
+    } else {
+        text_add(line, "; no replication factor falls");
+    }
+    consequences_add_figure(plan, "deleted_copies", tally->deleted_copies);
+    consequences_add_figure(plan, "deleted_copy_bytes",
+                            tally->unsized_copies > 0 ? MODEL_UNKNOWN : tally->deleted_bytes);
+}
+
+static void describe_remainder(struct action_plan *plan, struct remainder r)
+{
+    int64_t spare = count_spare_copies(r);
+    text_add(consequences_add_line(plan, "remaining"),
+             "%d of %d in sync at worst (%s-%d), min ISR %s%s", r.in_sync, r.copies,
+             TEXT_SAFE(r.partition->topic->name), (int)r.partition->partition,
+             model_known(r.min_isr) ? TEXT_NUMBER(r.min_isr) : "unknown",
+             spare < 0       ? ": acks=all writes will fail"
+             : r.copies == 1 ? ": losing the broker loses the data"
+             : spare == 0    ? ": acks=all writes will fail whenever one replica is down"
+                             : "");
+    consequences_add_figure(plan, "remaining_copies", r.copies);
+    consequences_add_figure(plan, "remaining_in_sync", r.in_sync);
+    consequences_add_figure(plan, "min_insync_replicas", r.min_isr);
+}
+
+static void describe_voters(struct action_plan *plan, const struct model *m, int32_t removed)
+{
+    int voters = 0;
+    int in_sync = 0;
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
+        voters += v->voter && v->node != removed;
+        in_sync += v->node != removed && model_voter_is_dependable(m, v);
+    }
+    int majority = voters / 2 + 1;
+    text_add(consequences_add_line(plan, "remaining"), "%d of %d voters in sync, majority %d%s",
+             in_sync, voters, majority,
+             in_sync > majority ? "" : ": the quorum stops if one of them fails");
+    consequences_add_figure(plan, "remaining_copies", voters);
+    consequences_add_figure(plan, "remaining_in_sync", in_sync);
+}
+
+/* Only a broker without visible replicas is unregistered. */
+static void describe_unregistration(struct action_plan *plan, const struct model *m)
+{
+    text_add(consequences_add_line(plan, "remaining"), "every copy of every partition%s",
+             m->security.restricted ? " that this user may describe; others are unknown" : "");
+    consequences_add_figure(plan, "deleted_copies", m->security.restricted ? MODEL_UNKNOWN : 0);
+}
+
+void replica_loss_review(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m)
+{
+    struct tally tally = count_copies(plan, m);
+    if (tally.deleted_copies > 0) {
+        describe_deletions(plan, &tally);
+    }
+    if (tally.weakest.partition != NULL) {
+        describe_remainder(plan, tally.weakest);
+    } else if (plan->effects != NULL && plan->effects->type == EFFECT_REMOVES_VOTER) {
+        describe_voters(plan, m, plan->effects->broker);
+    } else if (plan->effects != NULL && plan->effects->type == EFFECT_REMOVES_BROKER) {
+        describe_unregistration(plan, m);
+    }
+    if (tally.stalled_partitions > 0) {
+        text_add(consequences_add_line(plan, "writes"),
+                 "%d partition%s will reject acks=all writes until the new replicas catch up, "
+                 "because min.insync.replicas exceeds the current replica count",
+                 tally.stalled_partitions, text_plural(tally.stalled_partitions));
+    }
+    if (tally.reduced_partitions > 0) {
+        consequences_require_confirmation(plan, spec);
+    }
+}

@@ -1,0 +1,11 @@
+/* The part of the consequence step (consequences.h) that counts copies: those that a plan deletes,
+ * and those that remain against min.insync.replicas or the quorum's majority.
+ *
+ * It reads the plan's reassignments from its rows, so their kinds declare nothing. It asks for a
+ * typed confirmation if a partition ends with fewer replicas than it has. */
+#pragma once
+
+#include "console/actions/engine/action.h"
+
+void replica_loss_review(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m);
