@@ -73,8 +73,10 @@ static void show_busy_cluster(void)
 {
     static struct model_transaction transaction = {"payments", .producer_id = 7,
                                                    .state = "Ongoing"};
-    static struct model_goal goal = {
-        .trigger = HEALING_RACK, .broker = MODEL_NO_BROKER, .state = HEALING_GOAL_PROPOSED};
+    static struct model_goal goal = {.trigger = HEALING_RACK,
+                                     .broker = MODEL_NO_BROKER,
+                                     .state = HEALING_GOAL_PROPOSED,
+                                     .reason = ""};
     static struct model_healing healing = {
         .state = HEALING_PAUSED, .goals = &goal, .goal_count = 1};
     static struct model_restore restore = {"orders", .key_prefix = "", .cluster_id = ""};
