@@ -336,7 +336,7 @@ class Actions(unittest.TestCase):
                               (['y'], 'Done: Stop'), (['Enter'], 'sink +STOPPED'),
                               (['Enter'], 'topics=t'), (['G', '='], ':connector alter-config a topics=t'),
                               (['2 connection.password=SECRET x=1'], r'password=\*+ x=1'), (['Enter'], 'y: apply'),
-                              (['y'], 'Done: Alter'), (['Enter', ':', 'Up', 'zz'], '^:zz')):
+                              (['y'], 'Done: Alter'), (['Enter', ':', 'Up', 'zz'], '^:connectorszz')):
             terminal.keys(*keys)
             self.assertNotIn('SECRET', terminal.expect(pattern).string)
         self.assertEqual((connector.config['topics'], connector.config['connection.password']), ('t2', 'SECRET'))

@@ -255,7 +255,7 @@ class Copy(RecordsTest):
         self.destination()
         self.produce('timed out', 'invalid', 'timed out again')
         shown = self.screens(':messages ' + self.topic, '/"timed out" from=1h', 'a c o p y Enter %s Enter' % ' '.join(self.to))
-        self.assertIn('P replay', shown[0])
+        self.assertIn('a menu', shown[0])
         command = re.search("barnabas -b .*'timed out'", ' '.join(shown[2].split()))[0]
         self.assertIn('would copy 2 records', self.follow_advice(command))
         self.follow_advice(command.replace('--dry-run', ''))
