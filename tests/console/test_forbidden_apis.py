@@ -84,4 +84,4 @@ class ForbiddenApis(unittest.TestCase):
             terminal.expect(r'\((not available|hidden by ACLs)\)', 20)
             self.assertEqual(sum('DescribeQuorum' in line for line in terminal.screen().splitlines()), 1, terminal.screen())
             terminal.keys('8')
-            terminal.expect('ListPartitionReassignments|hidden by ACLs.*\n(?s:.*)reassign', 20)
+            terminal.expect('ListPartitionReassignments|reassignment status(?s:.*)hidden by ACLs', 20)

@@ -145,7 +145,7 @@ class Users(Case):
                 ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
                 ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:users!$', ':', 'Up', 'Up', '!'),
                 ('erin +SHA-256, 512', 'C-c'), ('Press y, then type the name', '/erin', 'Enter', 'C-d'),
-                ('Denied by default', ':acl explain erin read group:none', 'Enter')):
+                ('nothing was changed', 'C-c'), ('Denied by default', ':acl explain erin read group:none', 'Enter')):
             terminal.keys(*keys)
             self.assertNotIn('hush', terminal.expect(expected).string)
         self.assert_login('erin', 'hush')

@@ -4,7 +4,7 @@
 
 bool security_is_view(enum view_id id)
 {
-    return view_ops_of(id)->tab == VIEW_USERS;
+    return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;
 }
 
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
