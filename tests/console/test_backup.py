@@ -75,7 +75,7 @@ class Backup(unittest.TestCase):
                 self.old.command(*words[1:], '--timeout', '30')
             self.old.write('orders', 0, str(step))
             self.old.wait_backed_up('orders')
-        self.old.run('topic alter-config orders remote.backup.target.ms remote.log.delete.on.disable=true')
+        self.old.run('topic alter-config orders remote.backup.target.ms remote.log.delete.on.disable=true --confirm orders')
         self.old.until('no backup', lambda: self.old.status('orders')['state'] == 'no backup')
         self.old.run('topic delete orders --confirm orders')
         self.assertEqual([row['topic'] for row in self.old.rows('topic list-deleted')], ['orders'])

@@ -131,6 +131,16 @@ def test_retention_by_size(node):
     node.check_deletion('sized', 'topic alter-config sized retention.bytes=%d --confirm sized' % (node.size('sized-0/*.log') // 4), 30)
 
 
+def test_a_file_with_a_retention_for_each_topic(node, tmp_path):
+    node.fill('first')
+    node.fill('second')
+    topics = {name: dict(partitions=1, replication_factor=1, configs={'retention.ms': age}) for name, age in (('first', '6h'), ('second', '2h'))}
+    (tmp_path / 'topics.json').write_text(json.dumps(dict(topics=topics)))
+    figures = node.run('cluster apply %s/topics.json --confirm cluster' % tmp_path)['consequences']
+    assert (figures['records'], figures['unread_records'], figures['unread_groups']) == (40, 25, 2)
+    wait_for('the deletion', lambda: [node.offset(name) for name in topics] == [10, 30])
+
+
 def test_an_undo_that_enables_retention(node):
     node.fill('undone', 'cleanup.policy=compact', 'min.compaction.lag.ms=%d' % (24 * HOUR_MS))
     assert node.run('topic alter-config undone retention.ms=6h --confirm undone')['consequences']['records'] == 0
@@ -202,14 +212,15 @@ def test_keys_that_move(node):
 @covers('group reset', 'group delete')
 def test_offsets(node):
     def backlog(reset):
-        return len(node.consume('read', '-p', '0', '-o', 'stored', '-X', 'group.id=read-readers', '-X', 'enable.auto.commit=false',
-                                '-X', 'topic.auto.commit.enable=false', '-X', 'auto.offset.reset=' + reset))
+        response = node.conn.call('OffsetFetch', 1, GroupId='read-readers', Topics=[dict(Name='read', PartitionIndexes=[0])])
+        offset = response['Topics'][0]['Partitions'][0]['CommittedOffset']
+        return len(node.consume('read', '-o', str(offset) if offset >= 0 else reset))
 
     node.fill('read')
     for line in 'reset read-readers latest', 'reset read-readers 2', 'delete read-readers --confirm read-readers':
         assert node.conn.commit_offsets('read-readers', 'read', {0: 5}) == {0: 0}
         figures = node.run('group ' + line)['consequences']
-        assert figures == dict(skipped_records=max(35 - backlog('latest'), 0), repeated_records=max(backlog('earliest') - 35, 0))
+        assert figures == dict(skipped_records=max(35 - backlog('end'), 0), repeated_records=max(backlog('beginning') - 35, 0))
 
 
 @covers('transaction abort')

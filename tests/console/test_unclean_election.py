@@ -3,7 +3,6 @@
 Source: KIP-966 prefers the most complete log, whereas Kafka's PartitionChangeBuilder elects the first live replica.
 PARTITIONS sets the size of the topic that is recovered in one go.
 """
-import json
 import re
 import unittest
 
@@ -55,7 +54,7 @@ class UncleanElection(unittest.TestCase):
         preview = wait_for_preview('partition elect-unclean orders-0', 'orders-0  elect 3 ' + logs)
         self.assertIn('at risk    ' + loss, preview)
         self.assertIn('lost permanently' if SOFTWARE.is_kafka else 'set-aside', preview)
-        figures = json.loads(run('partition elect-unclean orders-0 --dry-run --format json'))['consequences']
+        figures = run('partition elect-unclean orders-0 --dry-run --format json')['consequences']
         self.assertIn('broker 4 has no live replica', run('partition elect-unclean orders-0 4', 1))
         self.assertIn('--confirm orders-0', run('partition elect-unclean orders-0', 1))
         self.assertRegex(run('partition elect-unclean orders-0 --confirm orders-0'), 'broker 3 leads orders-0.\n.*1 of 1 online; lost: ' + loss)

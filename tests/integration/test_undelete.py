@@ -77,7 +77,7 @@ class Undelete(unittest.TestCase):
         self.assertIn('deletes up to 10 records\n', c.run('topic undelete app-a --replace --dry-run'))
         c.commit('billing', 'app-a', 0, 4)
         c.commit('audit', 'app-a', 0, 9)
-        self.assertIn('has not read 6\n', c.run("topic undelete 'app-*' --replace --dry-run"))
+        self.assertIn('billing has not read 6; 1 more group', c.run("topic undelete 'app-*' --replace --dry-run"))
         self.assertIn('--as needs one topic', c.run("topic undelete 'app-*' --as old", 1))
         self.assertIn('holds no deleted topic typo', c.run('topic undelete other typo', 1))
         self.assertRegex(c.run("topic undelete 'app-*' other", 1), '(?s)app-a.*has taken the name.*Partly done')

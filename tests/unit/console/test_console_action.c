@@ -380,7 +380,7 @@ static void test_protected_cluster_requires_name(void **state)
     assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     type(&a, "prod\n");
     assert_true(panel_contains(&a, "Type orders and press Enter to confirm."));
-    assert_true(panel_contains(&a, "This cannot be undone."));
+    assert_false(panel_contains(&a, "This cannot be undone.")); /* An election can. */
     type(&a, "prod\n");
     assert_int_equal(a.state, ACTION_TYPING);
     assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, CONFIRMED_MS));

@@ -262,11 +262,11 @@ static void test_previews_warn_of_lost_remote_records(void **state)
 {
     (void)state;
     struct model *m = new_cluster();
-    assert_true(previews(m, "topic delete orders", "including those in remote storage"));
+    assert_true(previews(m, "topic delete orders", "in remote storage"));
     assert_true(previews(m, "topic alter-config orders remote.storage.enable=false",
-                         "may permanently delete"));
+                         "deleted data does not return"));
     assert_true(
-        previews(m, "topic alter-config orders remote.storage.enable", "may permanently delete"));
+        previews(m, "topic alter-config orders remote.storage.enable", "deleted data does not return"));
     assert_true(previews(m, "topic delete " TIERING_METADATA_TOPIC, "Cannot delete"));
     assert_true(previews(m, "topic add-partitions " TIERING_METADATA_TOPIC " 60", "Cannot add"));
     assert_false(model_topic_matches(model_find_topic(m, TIERING_METADATA_TOPIC), "*"));
