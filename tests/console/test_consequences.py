@@ -134,11 +134,11 @@ def test_retention_by_size(node):
 def test_a_file_with_a_retention_for_each_topic(node, tmp_path):
     node.fill('first')
     node.fill('second')
-    topics = {name: dict(partitions=1, replication_factor=1, configs={'retention.ms': age}) for name, age in (('first', '6h'), ('second', '2h'))}
+    topics = [dict(name=name, configs={'retention.ms': age}) for name, age in (('first', '6h'), ('second', '2h'))]
     (tmp_path / 'topics.json').write_text(json.dumps(dict(topics=topics)))
     figures = node.run('cluster apply %s/topics.json --confirm cluster' % tmp_path)['consequences']
     assert (figures['records'], figures['unread_records'], figures['unread_groups']) == (40, 25, 2)
-    wait_for('the deletion', lambda: [node.offset(name) for name in topics] == [10, 30])
+    wait_for('the deletion', lambda: [node.offset('first'), node.offset('second')] == [10, 30])
 
 
 def test_an_undo_that_enables_retention(node):
@@ -273,6 +273,17 @@ def test_connected_clients(node):
         finally:
             consumer.kill()
     assert node.run('acl delete alice')['consequences'] == {'clients': 0}
+
+
+def test_hidden_figures_are_unknown(node, tmp_path):
+    node.fill('tenant')
+    node.run('user create bob')
+    node.run('acl allow bob all topic:tenant')
+    (tmp_path / 'bob').write_text('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config='
+                                  'org.apache.kafka.common.security.scram.ScramLoginModule required username="bob" password="fake-password";\n')
+    result = node.run('topic truncate tenant 20 --confirm tenant -b %s --command-config %s/bob' % (node.login_address, tmp_path))
+    assert {name: n for name, n in result['consequences'].items() if n is not None} == dict(records=20, remote_bytes=0)
+    assert 'a group may not have read' in result['plan']['records']
 
 
 @pytest.mark.needs('tmux')
