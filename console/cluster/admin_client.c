@@ -14,6 +14,7 @@
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/relay.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/update_features.h"
@@ -342,6 +343,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct restore_topic_request *)body)->validate_only;
     case WIRE_ALTER_DELETED_TOPIC:
         return ((const struct alter_deleted_topic_request *)body)->validate_only;
+    case WIRE_PURGE_BACKUP:
+        return ((const struct purge_backup_request *)body)->validate_only;
     case WIRE_ADOPT_TOPIC:
         return ((const struct adopt_topic_request *)body)->validate_only;
     case WIRE_BLOCK_PRINCIPAL:
