@@ -168,6 +168,32 @@ static void await_query(const struct action *a, struct action_plan *plan, const 
     }
 }
 
+/* Runs the steps that follow every kind's plan(). Returns false with an error in `text`. */
+static bool review_plan(const struct action *a, struct action_plan *plan, const struct model *m,
+                        struct err_text *text)
+{
+    if (plan->already_applied && a->spec.ops->reads_reassignments &&
+        model_part_is_refused(&m->parts[MODEL_REASSIGNMENTS])) {
+        return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
+                        TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
+    }
+    if (plan->already_applied && a->spec.group[0] == '\0' && a->spec.ops->rest_service == NULL &&
+        !has_active_controller(m)) {
+        plan->already_applied = false;
+        plan->pending = true;
+        text_format(plan->notice,
+                    "Waiting for an active controller; without one, leader and replica "
+                    "metadata may be stale.");
+    }
+    await_first_poll(plan, m);
+    review_new_leaders(plan, m, a->spec.undo);
+    if (plan->possible) {
+        replica_loss_review(plan, &a->spec, m);
+        consequences_review(plan, a, m);
+    }
+    return true;
+}
+
 /* Computes the changes that the action would make to cluster state `m` and stores them in `plan`.
  * Returns false, with an error in `text`, if the action does not apply to this cluster. */
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
@@ -208,26 +234,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
     plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
-    if (exists && plan->already_applied && a->spec.ops->reads_reassignments &&
-        model_part_is_refused(&m->parts[MODEL_REASSIGNMENTS])) {
-        return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
-                        TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
-    }
-    if (exists && plan->already_applied && a->spec.group[0] == '\0' &&
-        a->spec.ops->rest_service == NULL && !has_active_controller(m)) {
-        plan->already_applied = false;
-        plan->pending = true;
-        text_format(plan->notice,
-                    "Waiting for an active controller; without one, leader and replica "
-                    "metadata may be stale.");
-    }
-    await_first_poll(plan, m);
-    review_new_leaders(plan, m, a->spec.undo);
-    if (exists && plan->possible) {
-        replica_loss_review(plan, &a->spec, m);
-        consequences_review(plan, a, m);
-    }
-    return exists;
+    return exists && review_plan(a, plan, m, text);
 }
 
 static void update_estimate(struct action *a, const struct model *m)

@@ -333,7 +333,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     } else if (data->is_sensitive) {
         plan->irreversible =
             "brokers do not reveal sensitive values, and the journal does not keep them";
-    } else if (pl->spec->group[0] == '\0' && !s->loggers) {
+    } else if (pl->spec->group[0] == '\0') {
         PLAN_EFFECT(
             plan, EFFECT_CHANGES_SETTING, .topic = data->topic, .broker = pl->spec->broker,
             .key = change.key, .old_value = value_in_force(s, change.key, now->value, TEXT_BUFFER),
