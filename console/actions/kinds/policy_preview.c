@@ -89,8 +89,10 @@ void policy_preview_show(struct action_plan *plan, const struct policy_preview *
                                                              "violated 4", "violated 5"};
     /* A tenant that keeps creating topics must not invalidate the operator's confirmation. */
     if (plan->previewed != NULL) {
-        for (; plan->detail_count < plan->previewed->detail_count; plan->detail_count++) {
-            plan->details[plan->detail_count] = plan->previewed->details[plan->detail_count];
+        FOR_EACH(line, plan->previewed->details, plan->previewed->detail_count) {
+            if (starts_with(line->label, labels[0]) || str_equal(line->label, "existing")) {
+                PLAN_DETAIL(plan, line->label, "%s", line->text);
+            }
         }
         return;
     }
