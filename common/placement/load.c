@@ -126,7 +126,8 @@ static void load_partition(struct planner *p, struct item *it)
 {
     const struct placement_partition *from = it->partition;
     bool grows = from->selected && p->goal.kind != PLACEMENT_TOPICS;
-    int spare = grows ? MIN(MAX(p->goal.replication_factor, from->min_isr), p->node_count) : 0;
+    int factor = MAX(p->goal.replication_factor, from->replication_factor);
+    int spare = grows ? MIN(MAX(factor, from->min_isr), p->node_count) : 0;
     it->original = arena_array(
         &p->scratch, (size_t)2 * (size_t)from->replica_count + (size_t)MAX(spare, 1), sizeof(int));
     it->brokers = it->original + from->replica_count;

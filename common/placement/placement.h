@@ -52,9 +52,10 @@ struct placement_partition {
     int64_t bytes_per_second;                 /* The write rate; 0 or less if unknown. */
     const struct placement_replica *replicas; /* In assignment order. */
     int replica_count;
-    bool pinned;   /* Leave it alone. Offline and reassigning partitions always are. */
-    bool selected; /* For the goals that apply to selected partitions. */
-    int min_isr;   /* Only for PLACEMENT_SURVIVE. */
+    bool pinned;            /* Leave it alone. Offline and reassigning partitions always are. */
+    bool selected;          /* For the goals that apply to selected partitions. */
+    int min_isr;            /* Only for PLACEMENT_SURVIVE. */
+    int replication_factor; /* If positive, it replaces that of the goal. */
 };
 
 struct placement_cluster {

@@ -105,10 +105,11 @@ static bool is_selected(UNUSED const struct planner *p, const struct item *it)
 
 void planner_resize(struct planner *p)
 {
-    int wanted = MAX(p->goal.replication_factor, 1);
     planner_select(p, is_selected, planner_largest_first);
     for (int i = 0; i < p->order_count; i++) {
         struct item *it = p->order[i];
+        int own = it->partition->replication_factor;
+        int wanted = own > 0 ? own : MAX(p->goal.replication_factor, 1);
         if (it->count != wanted || it->obstacle == PLACEMENT_CAUSE_REASSIGNING) {
             it->cause = it->obstacle;
         }

@@ -456,6 +456,12 @@ static const char *advise_on_rejection(const struct action *a,
                                                  : action_resource_advice(response->code);
 }
 
+static bool batch_copies(const struct action *a)
+{
+    return copy_progress_applies(a) &&
+           !(action_plan_is_mixed(&a->plan) && a->batch.phase == ACTION_PHASE_RESOURCE);
+}
+
 static void handle_error_code(struct action *a, const struct action_response *response)
 {
     bool is_rest = a->spec.ops->rest_service != NULL;
@@ -467,7 +473,7 @@ static void handle_error_code(struct action *a, const struct action_response *re
     a->intent.is_stored |=
         a->plan.is_intent && response->code == KAFKA_NONE && batch_is_last_request(a);
     /* An accepted reassignment is not done until its replicas have been copied. */
-    bool copying = response->code == KAFKA_NONE && copy_progress_applies(a);
+    bool copying = response->code == KAFKA_NONE && batch_copies(a);
     if (response->failed != NULL && !copying && !action_error_is_ambiguous(response->code)) {
         batch_apply_results(a, response->failed);
     }

@@ -198,7 +198,8 @@ struct action_row {
     const struct action_dir_move *dirs;
     int dir_count;
 
-    const void *data; /* The kind's own values; neither journaled nor compared. */
+    const void *data;        /* The kind's own values; neither journaled nor compared. */
+    const char *consequence; /* Its own part of the consequences, fit to show, or NULL. */
     /* Kafka elects only the first replica. To elect another, the partition gets this assignment
      * for the election, and to_replicas afterwards. Otherwise it is empty. */
     struct action_brokers interim;
@@ -290,6 +291,9 @@ struct action_plan {
     struct arena arena;
 };
 
+/* Returns true if the plan both reassigns partitions and changes other objects. Each of its batches
+ * has only one of the two types of row. */
+bool action_plan_is_mixed(const struct action_plan *plan);
 /* Returns true if applying the planned change `row` requires an admin request of type `phase`. */
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase);

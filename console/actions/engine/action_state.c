@@ -20,7 +20,7 @@ bool action_is_running(const struct action *a)
 bool action_supports_resume(const struct action *a)
 {
     return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&
-           a->spec.ops->rest_service == NULL;
+           a->spec.ops->rest_service == NULL && !action_plan_is_mixed(&a->plan);
 }
 
 bool action_resumable(const struct action *a)
@@ -96,6 +96,9 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
     }
     text_add(out, "  ");
     a->spec.ops->row(r, out);
+    if (r->consequence != NULL) {
+        text_add(out, "  %s", r->consequence);
+    }
     return out;
 }
 

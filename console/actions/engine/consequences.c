@@ -348,6 +348,70 @@ static void describe_users(const struct review *r)
     }
 }
 
+struct topic_users {
+    struct name_list names;
+    const void *last; /* A user has several partitions, but is named once. */
+};
+
+static void add_topic_user(struct topic_users *all, const struct model *m, const char *topic,
+                           const void *user, const char *type, const char *name)
+{
+    const struct model_topic *t = model_find_topic(m, topic);
+    if (t != NULL && all[t - m->topics].last != user) {
+        all[t - m->topics].last = user;
+        add_name(&all[t - m->topics].names, TEXT_FORMAT("%s %s", type, name));
+    }
+}
+
+/* Returns the known users of each topic of the snapshot. The caller frees the array. */
+static struct topic_users *list_topic_users(const struct model *m)
+{
+    struct topic_users *all = mem_zalloc(((size_t)m->topic_count + 1) * sizeof *all);
+    FOR_EACH_CONNECTOR(c, m) {
+        FOR_EACH(t, c->topics, c->topic_count) {
+            add_topic_user(all, m, t->name, c, "connector", c->id);
+        }
+    }
+    FOR_EACH(c, clients_of(m)->items, clients_of(m)->count) {
+        FOR_EACH(p, c->partitions, c->partition_count) {
+            if (c->kind == CLIENT_APPLICATION && c->connections > 0 && p->has_written) {
+                add_topic_user(all, m, p->topic, c, "producer",
+                               client_label(c->client_id, TEXT_BUFFER));
+            }
+        }
+    }
+    FOR_EACH(g, m->groups, m->group_count) {
+        FOR_EACH(o, g->offsets, g->offset_count) {
+            add_topic_user(all, m, o->topic, g, "group", g->group);
+        }
+    }
+    return all;
+}
+
+static void describe_rows(struct action_plan *plan, const struct model *m)
+{
+    AUTO_FREE struct topic_users *users = NULL;
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        const struct model_topic *t = e->row != NULL ? model_find_topic(m, e->topic) : NULL;
+        if (t == NULL) {
+            continue;
+        }
+        users = users != NULL ? users : list_topic_users(m);
+        const struct name_list *names = &users[t - m->topics].names;
+        int64_t records = 0;
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            records = record_loss_sum(records, p->log_start_offset < 0 || p->high_watermark < 0
+                                                   ? MODEL_UNKNOWN
+                                                   : p->high_watermark - p->log_start_offset);
+        }
+        e->row->consequence =
+            arena_printf(&plan->arena, "%s record%s; %s%s",
+                         records < 0 ? "an unknown number of" : format_amount(records, TEXT_BUFFER),
+                         text_plural(records), names->count > 0 ? names->text : "no known user",
+                         names->count > MAX_NAMED ? " and others" : "");
+    }
+}
+
 static bool affects_user(const struct review *r, const char *user)
 {
     for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
@@ -486,6 +550,7 @@ void consequences_review(struct action_plan *plan, const struct action *a, const
     ASSERT(plan->possible);
     if (plan->effects != NULL) {
         review_effects(plan, a, m);
+        describe_rows(plan, m);
     }
     describe_undo(plan, a->spec.ops);
 }
@@ -521,4 +586,10 @@ void consequences_update(struct action_plan *shown, const struct action_plan *no
     shown->consequence_count = now->consequence_count;
     memcpy(shown->figures, now->figures, sizeof now->figures);
     shown->figure_count = now->figure_count;
+    for (int i = 0; i < MIN(shown->row_count, now->row_count); i++) {
+        if (str_equal(shown->rows[i].topic, now->rows[i].topic)) {
+            shown->rows[i].consequence =
+                arena_strdup_or_null(&shown->arena, now->rows[i].consequence);
+        }
+    }
 }

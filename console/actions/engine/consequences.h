@@ -18,7 +18,7 @@
 enum effect_type {
     EFFECT_REMOVES_BROKER,
     EFFECT_REMOVES_VOTER,   /* broker: the node id */
-    EFFECT_REMOVES_TOPIC,   /* topic */
+    EFFECT_REMOVES_TOPIC,   /* topic; and row, if that is to name its records and users */
     EFFECT_REMOVES_RECORDS, /* topic, partition, and the offsets [from, to) */
     /* key, old_value, new_value; and topic, or else broker, which is MODEL_NO_BROKER for the
      * cluster's default. The values are those in force, even if inherited; NULL means unknown. */
@@ -50,6 +50,7 @@ struct effect {
     const char *key;
     const char *old_value;
     const char *new_value;
+    struct action_row *row;
     struct effect *next;
 };
 

@@ -46,7 +46,7 @@ char *journal_entry_format_progress(const struct journal_entry *r, const struct 
     }
     FOR_EACH(row, r->rows, r->row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        total += row->skip_reason == NULL;
+        total += row->skip_reason == NULL && row->partition >= 0;
         done += row->skip_reason == NULL && p != NULL && !model_is_reassigning(p) &&
                 (action_brokers_equal(row->replicas, row->to_replicas)
                      ? p->leader == row->after

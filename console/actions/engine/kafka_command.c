@@ -161,7 +161,9 @@ char *action_kafka_command(const struct action *a)
 {
     const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
-    (ops->kafka_command != NULL ? ops->kafka_command : kafka_command_partitions)(a, &out);
+    if (!action_plan_is_mixed(&a->plan)) {
+        (ops->kafka_command != NULL ? ops->kafka_command : kafka_command_partitions)(a, &out);
+    }
     bytes_printf(&out, "%s", out.size == 0 ? "(none)" : "");
     return (char *)out.data;
 }

@@ -440,6 +440,12 @@ struct action_brokers action_row_assignment(const struct action_row *row, enum a
     return phase < ACTION_PHASE_ORDER && row->interim.count > 0 ? row->interim : row->to_replicas;
 }
 
+bool action_plan_is_mixed(const struct action_plan *plan)
+{
+    const unsigned both = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_RESOURCE;
+    return (plan->phases & both) == both;
+}
+
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase)
 {
@@ -447,7 +453,7 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
         return false;
     }
     if (phase == ACTION_PHASE_RESOURCE) {
-        return true;
+        return !action_plan_is_mixed(plan) || row->partition < 0;
     }
     if (phase == ACTION_PHASE_DIRS) {
         return row->sets_dirs;

@@ -50,6 +50,13 @@ bool batch_select_next(struct action *a)
     a->batch.from = a->batch.to;
     while (a->batch.to < plan->row_count &&
            (whole || changes < max_rows || plan->rows[a->batch.to].joins_previous)) {
+        if (action_plan_is_mixed(plan)) {
+            bool moves = plan->rows[a->batch.from].partition >= 0;
+            if (moves != (plan->rows[a->batch.to].partition >= 0)) {
+                break;
+            }
+            max_rows = moves ? ACTION_BATCH_COPIES : max_rows;
+        }
         changes += action_row_changes(plan, &plan->rows[a->batch.to++]);
     }
     return changes > 0;
@@ -190,7 +197,7 @@ static void track_copies(struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (!a->plan.copies_data && !row->sets_dirs) {
+        if (row->partition < 0 || (!a->plan.copies_data && !row->sets_dirs)) {
             continue;
         }
         if (p == NULL) {
@@ -213,7 +220,7 @@ static bool is_applied(const struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (!action_row_needs(&a->plan, row, a->batch.phase) ||
+        if (row->partition < 0 || !action_row_needs(&a->plan, row, a->batch.phase) ||
             (a->plan.copies_data && row->state == ACTION_ROW_DONE)) {
             continue;
         }
@@ -266,6 +273,14 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
            (removes_leader || (removes_in_sync && keeps_lagging));
 }
 
+/* Returns true if the row takes over a reassignment to the same target. */
+static bool takes_over(const struct action_plan *plan, const struct action_row *row,
+                       const struct model_partition *p)
+{
+    return (plan->exact_replicas || action_plan_is_mixed(plan)) && !row->cancel_first &&
+           row->before == row->after && action_has_target_replicas(p, row->to_replicas);
+}
+
 /* Returns true if the partition is still in the state that the preview assumed. */
 static bool matches_preview(const struct action_plan *plan, const struct action_row *row,
                             const struct model *m)
@@ -274,9 +289,8 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
     if (p == NULL) {
         return false;
     }
-    if (plan->exact_replicas && !row->cancel_first && row->before == row->after &&
-        action_has_target_replicas(p, row->to_replicas)) {
-        return true; /* The plan takes over a reassignment to the same target. */
+    if (takes_over(plan, row, p)) {
+        return true;
     }
     int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
     /* Leaders may change during the hours that copying takes. */

@@ -110,7 +110,7 @@ int action_left_out_count(const struct action *a)
     if (a->spec.entry == NULL && !a->intent.is_stored &&
         (plan->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0) {
         for (int i = 0; i < plan->row_count; i++) {
-            count += plan->rows[i].skip_reason != NULL;
+            count += plan->rows[i].skip_reason != NULL && plan->rows[i].partition >= 0;
         }
     }
     return count;

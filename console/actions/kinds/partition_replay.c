@@ -279,8 +279,8 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
     }
 }
 
-static bool plan_replay(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, UNUSED struct err_text *text)
+bool partition_replay_plan(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, UNUSED struct err_text *text)
 {
     const struct journal_entry *entry = spec->entry;
     text_add(plan->title, "%s", TEXT_SAFE(entry->title));
@@ -347,7 +347,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 static const struct action_ops replay = {
     .name = "replay",
     .poll_scope = poll_scope,
-    .plan = plan_replay,
+    .plan = partition_replay_plan,
     .row = action_format_leader_row,
     .verify = verify,
     .state_label = "partitions",

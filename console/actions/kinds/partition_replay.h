@@ -5,6 +5,9 @@
 
 /* The `undo` and `resume` operation of these kinds. */
 enum err partition_replay_begin(struct action_spec *spec, struct err_text *text);
+/* Their `plan` operation. It ignores the rows of spec->entry that are not partitions. */
+bool partition_replay_plan(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, struct err_text *text);
 
 /* The operations of every kind that sends AlterPartitionReassignments. */
 #define PARTITION_REPLAY_OPS                                                                       \

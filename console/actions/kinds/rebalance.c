@@ -10,6 +10,7 @@
 static const char cancellation[] = "cancels its reassignment";
 /* That of a replica which a drain removes, but which the controller's first plan does not list. */
 static const char postponement[] = "planned later";
+static const char continuation[] = "continues its reassignment";
 
 /* Makes `row` cancel the partition's reassignment and keep its original replicas. */
 static void cancel_move(struct action_plan *plan, const struct model_partition *p,
@@ -31,6 +32,15 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     row->replicas = row->to_replicas = action_replicas_of(plan, p);
     if (change != NULL) {
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
+    }
+    if (goal.factors != NULL && model_is_reassigning(p) &&
+        action_target_replicas(plan, p).count ==
+            goal.factors[model_find_topic(m, p->topic->name) - m->topics]) {
+        /* Requesting the same target again does not restart the copy. */
+        row->replicas = action_original_replicas(plan, p);
+        row->to_replicas = action_target_replicas(plan, p);
+        row->detail = continuation;
+        outcome = (struct planning_outcome){0};
     }
     broker_load_size_row(row, m, p);
     if (outcome.cause == PLACEMENT_CAUSE_NO_BROKER && goal.kind == PLACEMENT_REPLICATION_FACTOR) {
@@ -61,7 +71,7 @@ static struct placement plan_locally(struct action_plan *plan, const struct mode
         if (goal.kind == PLACEMENT_FILL && b->id == goal.broker) {
             input.brokers[i].cordoned =
                 false; /* The fill ends the broker's drain, or is refused. */
-        } else if (goal.topic == NULL && goal.topics == NULL) {
+        } else if (goal.topic == NULL && goal.topics == NULL && goal.factors == NULL) {
             input.brokers[i].cordoned |= model_is_in_maintenance(m, b->id) ||
                                          model_find_goal(m, HEALING_DRAIN, b->id) != NULL;
         }
@@ -69,6 +79,8 @@ static struct placement plan_locally(struct action_plan *plan, const struct mode
     FOR_EACH_MUTABLE(p, input.partitions, input.cluster.partition_count) {
         p->selected =
             goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
+        p->replication_factor = goal.factors != NULL ? goal.factors[p->topic] : 0;
+        p->selected |= p->replication_factor > 0;
     }
     struct action_brokers named =
         goal.broker == MODEL_NO_BROKER ? goal.brokers : (struct action_brokers){&goal.broker, 1};
@@ -205,12 +217,17 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
                           const struct model *m)
 {
     const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-    if (row->detail == cancellation) {
-        return p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
+    if (p == NULL) {
+        return false;
     }
-    bool valid = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) &&
-                 !model_is_reassigning(p) && p->leader != MODEL_NO_BROKER &&
-                 action_has_target_replicas(p, row->replicas);
+    if (row->detail == cancellation) {
+        return model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
+    }
+    if (row->detail == continuation) {
+        return action_has_target_replicas(p, row->to_replicas);
+    }
+    bool valid = uuid_equal(&p->topic->id, &row->topic_id) && !model_is_reassigning(p) &&
+                 p->leader != MODEL_NO_BROKER && action_has_target_replicas(p, row->replicas);
     for (int i = 0; valid && i < row->to_replicas.count; i++) {
         const struct model_broker *to = model_find_broker(m, row->to_replicas.ids[i]);
         valid = to != NULL && (to->alive || action_brokers_contain(row->replicas, to->id));

@@ -11,6 +11,9 @@ struct rebalance_goal {
     int32_t broker; /* The id of a broker in the snapshot, or MODEL_NO_BROKER. */
     const struct model_topic *topic;
     int replication_factor;
+    /* Instead of those two, a factor or 0 for each topic of the snapshot. The plan then takes over
+     * the reassignments in progress that lead to it. */
+    const int *factors;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
     struct action_brokers brokers;           /* Their destinations. */
     const struct controller_plan *delegated; /* See rebalance_delegated_plan(). */
