@@ -300,6 +300,20 @@ static void on_poll_end(void *ctx, const char *why)
     }
 }
 
+/* A declared state is reached only once a poll has shown it. Accepted requests do not suffice,
+ * because a client may create a deleted topic again. */
+static void report_remaining_drift(struct action *a)
+{
+    if (a->plan.is_drift && a->state == ACTION_OUTCOME && a->result == ACTION_DONE &&
+        !a->verified) {
+        a->result = a->observed[0] != '\0' ? ACTION_PARTIAL : ACTION_UNKNOWN;
+        text_format(a->headline,
+                    "The changes were made, but the cluster was not seen to match the file.");
+        text_format(a->advice,
+                    "A client may have reverted some. Use --dry-run to list the differences.");
+    }
+}
+
 static int status_of(const struct runner *p)
 {
     const struct action *a = p->action;
@@ -408,6 +422,7 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
         }
         run_loop(&p);
         print_progress_end(&p.progress);
+        report_remaining_drift(p.action);
         status = status_of(&p);
     }
     run->refused = !p.planned || p.start_error.text[0] != '\0';

@@ -47,6 +47,7 @@ static void on_poll_end(void *ctx, const char *why)
     const struct model *m = x->session.model;
     bool is_done = x->has_metadata && is_final(&m->parts[MODEL_ACLS]) &&
                    is_final(&m->parts[MODEL_QUOTAS]) &&
+                   (m->settings_count > 0 || m->parts[MODEL_SETTINGS].error != NULL) &&
                    (is_final(&m->parts[MODEL_POLICIES]) || m->parts[MODEL_POLICIES].is_unsupported);
     for (int i = 0; is_done && i < m->topic_count; i++) {
         is_done = m->topics[i].overrides != NULL || m->topics[i].min_insync == MODEL_DENIED;
@@ -133,7 +134,8 @@ int cluster_export_run(const struct options *o)
     struct err_text why;
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS |
                                         1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
-                                        1u << MODEL_POLICIES,
+                                        1u << MODEL_POLICIES | 1u << MODEL_SETTINGS,
+                               .broker_settings = true,
                                .topic_settings = true,
                                .standard_apis = true};
     int status = RUN_ACTION_USAGE;

@@ -87,7 +87,7 @@ static const struct command commands[] = {
     {"cluster apply", "FILE",
      "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
      "difference) or 4 (drift)",
-     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix",
+     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix throttle",
      .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
     {"cluster list-features", "", "list the feature levels, such as metadata.version",
      .view = &view_features},

@@ -12,6 +12,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "common/wire/messages/list_groups.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/freshness.h"
@@ -52,7 +54,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     return ERR_INVALID;
 }
 
-/* Builds a manifest of the old values of configs, ACLs and quotas. */
+/* Builds a manifest of the old values of defaults, configs, ACLs and quotas. */
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
     struct manifest *old = &((struct apply_spec *)spec->data)->wanted;
@@ -61,6 +63,8 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     struct manifest_topic *t = NULL;
     old->topics = arena_array(&spec->arena, capacity, sizeof *old->topics);
     old->entries = arena_array(&spec->arena, capacity, sizeof *old->entries);
+    old->defaults = (struct manifest_topic){
+        .name = "", .configs = arena_array(&spec->arena, capacity, sizeof *config)};
     extend_timeout(spec, spec->entry->row_count);
     for (int i = 0; i < spec->entry->row_count; i++) {
         const struct action_row *row = &spec->entry->rows[i];
@@ -74,19 +78,23 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
             }
             if (t == NULL || strcmp(t->name, name) != 0) {
                 t = &old->topics[old->topic_count++];
-                *t = (struct manifest_topic){name, i, {-1, i}, {-1, i}, config, 0};
+                *t = (struct manifest_topic){name, i, {-1, i}, {-1, i}, .configs = config};
             }
             *config++ = (struct manifest_config){{key, row->from_text}, i};
             t->config_count++;
+        } else if (starts_with(row->topic, APPLY_DEFAULT_ROW)) {
+            old->defaults.configs[old->defaults.config_count++] = (struct manifest_config){
+                {row->topic + strlen(APPLY_DEFAULT_ROW), row->from_text}, i};
         } else if (security_parse_name(&spec->arena, row->topic, &e) && e.kind != SECURITY_USER) {
             e.value = row->from_text;
             old->entries[old->entry_count++] = (struct manifest_entry){e, i};
             old->security_lines[e.kind] = 1;
-        } else if (!starts_with(row->topic, APPLY_TOPIC_ROW)) {
+        } else if (row->partition < 0 && !starts_with(row->topic, APPLY_TOPIC_ROW)) {
             err_set(text, "the journal's entry for %.300s cannot be restored", row->topic);
             return ERR_UNSUPPORTED;
         }
     }
+    manifest_sort_topics(old);
     return ERR_NONE;
 }
 
@@ -101,7 +109,9 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     for (int kind = 0; kind < SECURITY_KINDS; kind++) {
         scope->parts |= wanted->security_lines[kind] != 0 ? 1u << security_kinds[kind].part : 0;
     }
+    scope->parts |= spec->undo ? 1u << MODEL_LOG_DIRS : 0;
     for (int i = 0; i < wanted->topic_count; i++) {
+        scope->parts |= wanted->topics[i].replicas.value > 0 ? 1u << MODEL_LOG_DIRS : 0;
         for (int k = 0; k < wanted->topics[i].config_count; k++) {
             struct config_list one = {&wanted->topics[i].configs[k].change, 1};
             config_list_poll_scope(&one, scope);
@@ -123,12 +133,52 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
     return action_cluster_fresh(spec, m, since_ms, why);
 }
 
+DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name));
+
+static void read_hold(UNUSED struct action_query *q, const void *response, void *item)
+{
+    const struct list_deleted_topics_response *r = response;
+    ((struct apply_topic *)item)->hold_ms =
+        r->error_code == KAFKA_NONE ? r->retention_ms : MODEL_UNKNOWN;
+}
+
+static void read_groups(struct action_query *q, const void *response, UNUSED void *item)
+{
+    const struct list_groups_response *r = response;
+    enum service_evidence *evidence = &((struct apply_queried *)q->data)->evidence;
+    *evidence =
+        MAX(*evidence, r->error_code == KAFKA_NONE ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN);
+    FOR_EACH_ITEM(g, r->groups) {
+        if (wire_str_is(g->protocol_type, "connect")) {
+            *evidence = SERVICE_CONNECT_GROUP;
+        } else if (wire_str_is(g->protocol_type, "sr")) {
+            *evidence = MAX(*evidence, SERVICE_REGISTRY_GROUP);
+        }
+    }
+}
+
+static void query_groups(struct action_query *q, const struct model *m)
+{
+    ADMIN_BODY(q, list_groups_request, body);
+    /* ListGroups hides groups from a user without Describe on the cluster, as this listing needs.
+     */
+    bool is_complete = m->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (model_broker_responds(m, b->id)) {
+            action_query_send(q, cluster_broker(b->id), WIRE_LIST_GROUPS, INT16_MAX, body,
+                              read_groups, NULL);
+        } else {
+            is_complete = false;
+        }
+    }
+    ((struct apply_queried *)q->data)->evidence =
+        is_complete ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN;
+}
+
 /* Snapshots hold the full configs of too few topics, so a query reads them, a page at a time. */
 struct config_pages {
-    const struct manifest *wanted;
-    struct model_settings broker; /* The values that topics inherit; empty if they are hidden. */
-    int from;                     /* The page is wanted->topics[from, to). */
-    int to;
+    int next; /* An index of apply_queried.topics. */
+    bool reads_holds;
 };
 
 static struct describe_configs_request *new_request(struct action_query *q, int8_t type, int count)
@@ -148,42 +198,67 @@ static void read_page(struct action_query *q, const void *response, void *item)
 {
     const struct describe_configs_response *r = response;
     struct config_pages *p = item;
-    struct model_settings *settings = ((struct apply_queried *)q->data)->settings;
+    struct apply_queried *queried = q->data;
     FOR_EACH_ITEM(from, r->results) {
-        int at = p->from;
-        while (at < p->to && !wire_str_is(from->resource_name, p->wanted->topics[at].name)) {
-            at++;
-        }
+        struct apply_topic *t =
+            apply_find_topic(queried, text_or(wire_str_dup(&q->arena, from->resource_name), ""));
         if (from->resource_type == CONFIG_RESOURCE_BROKER) {
-            read_resource_configs(&q->arena, from, NULL, q->started_ms, &p->broker);
-        } else if (at < p->to && from->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-            read_resource_configs(&q->arena, from, &p->broker, q->started_ms, &settings[at]);
+            read_resource_configs(&q->arena, from, NULL, q->started_ms, &queried->broker);
+        } else if (t != NULL && from->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            read_resource_configs(&q->arena, from, &queried->broker, q->started_ms, &t->settings);
         }
     }
-    p->from = p->to;
-    p->to = MIN(p->from + TOPICS_PER_QUERY, p->wanted->topic_count);
-    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_TOPIC, p->to - p->from);
-    for (int i = p->from; i < p->to; i++) {
-        body->resources.items[i - p->from].resource_name =
-            wire_str(arena_strdup(&q->arena, p->wanted->topics[i].name));
+    int count = MIN(TOPICS_PER_QUERY, queried->topic_count - p->next);
+    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_TOPIC, count);
+    for (int i = 0; i < count; i++) {
+        struct apply_topic *t = &queried->topics[p->next++];
+        const struct manifest_topic *w = manifest_find_topic(wanted_of(&q->action->spec), t->name);
+        body->resources.items[i].resource_name = wire_str(t->name);
+        if (p->reads_holds && (w == NULL || w->is_absent)) {
+            ADMIN_BODY(q, list_deleted_topics_request, hold);
+            hold->name = wire_str(t->name);
+            action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, hold, read_hold, t);
+        }
     }
-    if (p->to > p->from) {
+    if (count > 0) {
         action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page, p);
+    }
+}
+
+static void query_topics(struct action_query *q, const struct action_spec *spec,
+                         const struct model *m, int broker)
+{
+    struct apply_queried *queried = q->data;
+    const struct manifest *wanted = wanted_of(spec);
+    struct config_pages pages = {.reads_holds = m->healing != NULL && !spec->undo};
+    queried->topics = arena_array(&q->arena, (size_t)m->topic_count + 1, sizeof *queried->topics);
+    FOR_EACH(t, m->topics, m->topic_count) {
+        if (manifest_find_topic(wanted, t->name) != NULL ||
+            apply_prunes(spec->data, MANIFEST_TOPICS, t->name)) {
+            queried->topics[queried->topic_count++] = (struct apply_topic){
+                arena_strdup(&q->arena, t->name),
+                .hold_ms = m->parts[MODEL_HEALING].is_unsupported ? 0 : MODEL_UNKNOWN};
+        }
+    }
+    ARRAY_SORT(queried->topics, queried->topic_count, compare_topics);
+    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_BROKER, 1);
+    body->resources.items->resource_name = wire_str(arena_printf(&q->arena, "%d", broker));
+    action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page,
+                      arena_dup(&q->arena, &pages, sizeof pages));
+    if (((const struct apply_spec *)spec->data)->prune_prefix != NULL) {
+        query_groups(q, m);
     }
 }
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
-    struct config_pages *p = arena_alloc(&q->arena, sizeof *p);
-    p->wanted = wanted_of(spec);
+    const struct manifest *wanted = wanted_of(spec);
     struct apply_queried *queried = q->data = arena_alloc(&q->arena, sizeof *queried);
-    queried->settings =
-        arena_array(&q->arena, (size_t)p->wanted->topic_count + 1, sizeof(struct model_settings));
     struct security_list rules = {0};
-    ITEMS_RESERVE(&q->arena, rules,
-                  ARRAY_SUM(int, w, p->wanted->entries, p->wanted->entry_count,
-                            w->entry.kind == SECURITY_POLICY));
-    FOR_EACH(w, p->wanted->entries, p->wanted->entry_count) {
+    ITEMS_RESERVE(
+        &q->arena, rules,
+        ARRAY_SUM(int, w, wanted->entries, wanted->entry_count, w->entry.kind == SECURITY_POLICY));
+    FOR_EACH(w, wanted->entries, wanted->entry_count) {
         const struct security_entry *now =
             security_find(m->security.entries[w->entry.kind], &w->entry);
         if (w->entry.kind == SECURITY_POLICY &&
@@ -193,15 +268,10 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     }
     policy_preview_query(q, m, rules, &queried->policies);
     /* Nothing uses the configs between two batches. */
-    for (int i = 0; !action_is_running(q->action) && i < m->broker_count; i++) {
-        int id = m->brokers[i].id;
-        if (model_broker_responds(m, id)) {
-            struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_BROKER, 1);
-            body->resources.items->resource_name = wire_str(arena_printf(&q->arena, "%d", id));
-            action_query_send(q, cluster_broker(id), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body,
-                              read_page, p);
-            return;
-        }
+    const struct model_broker *broker =
+        ARRAY_FIND(b, m->brokers, m->broker_count, model_broker_responds(m, b->id));
+    if (broker != NULL && !action_is_running(q->action)) {
+        query_topics(q, spec, m, broker->id);
     }
 }
 
@@ -214,6 +284,18 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 
 static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
+    if (action_plan_is_mixed(&a->plan)) {
+        if (!action_reassignments_fresh(&a->spec, m, a->response_ms, why)) {
+            text_format(why, "the controller does not list the reassignments");
+            return m->taken_ms - MAX(a->response_ms, a->copied_ms) > ACTION_VERIFY_TIMEOUT_MS
+                       ? BATCH_STEP_STOP
+                       : BATCH_STEP_WAIT;
+        }
+        enum batch_step step = batch_advance(a, m, why);
+        /* The time for the comparison with the file starts when the copies end. */
+        a->response_ms = step == BATCH_STEP_END ? m->taken_ms : a->response_ms;
+        return step;
+    }
     if (a->stop) {
         text_add(why, "requested by the operator");
         return BATCH_STEP_STOP;
@@ -233,7 +315,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     struct action_plan rest = {0};
     apply_plan(&rest, &a->spec, m, NULL);
     if (rest.possible) {
-        text_add(now, "%d difference%s left", rest.row_count, text_plural(rest.row_count));
+        text_add(now, "%d difference%s left", rest.change_count, text_plural(rest.change_count));
     } else if (!rest.already_applied) {
         text_add(now, "the cluster cannot be compared with the plan");
     } else {

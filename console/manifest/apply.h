@@ -5,14 +5,26 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/policy_preview.h"
 #include "console/manifest/manifest.h"
+#include "console/manifest/service_topics.h"
 
-/* A row is named "topic NAME", "config TOPIC KEY", or like its ACL or quota. */
-#define APPLY_TOPIC_ROW  "topic "
-#define APPLY_CONFIG_ROW "config "
+/* A row is named "topic NAME", "config TOPIC KEY", "default KEY", or like its ACL, quota or
+ * partition. */
+#define APPLY_TOPIC_ROW   "topic "
+#define APPLY_CONFIG_ROW  "config "
+#define APPLY_DEFAULT_ROW "default "
+
+struct apply_topic {
+    const char *name;
+    struct model_settings settings;
+    int64_t hold_ms; /* How long its deletion would be held, or MODEL_UNKNOWN. */
+};
 
 /* spec->queried */
 struct apply_queried {
-    struct model_settings *settings; /* Parallel to wanted.topics. */
+    struct apply_topic *topics; /* Those that the file lists or may prune, sorted by name. */
+    int topic_count;
+    struct model_settings broker; /* Any broker's configs; empty if they are hidden. */
+    enum service_evidence evidence;
     struct policy_preview policies;
 };
 
@@ -26,9 +38,17 @@ struct apply_spec {
  * operator, and the ACLs on the cluster last of all because they decide who may change ACLs. No
  * other access is granted in between that neither the old nor the new deny rules would permit. */
 enum apply_step {
-    APPLY_CREATE_TOPICS,
     APPLY_ALTER_CONFIGS,
-    APPLY_ADD_PARTITIONS,
+    /* Overrides are set before the defaults change, and removed afterwards, so that no topic has a
+       retention in between that is neither its old nor its new one. */
+    APPLY_ALTER_DEFAULTS,
+    APPLY_INHERIT_DEFAULTS,
+    APPLY_CREATE_TOPICS,
+    /* A min.insync.replicas falls before the replicas change, and rises afterwards. */
+    APPLY_MOVE_REPLICAS,
+    APPLY_RAISE_DEFAULT_MIN_ISR,
+    APPLY_RAISE_MIN_ISR,
+    APPLY_ADD_PARTITIONS, /* New partitions get the replication factor of the existing ones. */
     APPLY_DELETE_TOPICS,
     APPLY_POLICIES, /* After the topics, because an export may have topics that predate a rule. */
     APPLY_SET_QUOTAS,
@@ -39,7 +59,7 @@ enum apply_step {
     APPLY_DELETE_DENY_ACLS,
     APPLY_CREATE_CLUSTER_ACLS,
     APPLY_DELETE_CLUSTER_ACLS,
-    APPLY_STEPS
+    APPLY_SPARE /* These rows are skipped, so plan->change_count rows precede them. */
 };
 
 /* The `data` of a row. */
@@ -47,13 +67,18 @@ struct apply_row {
     struct security_entry entry; /* Comes first, so that the row suits alter_security.h. */
     enum apply_step step;
     int line;
-    const char *topic;                   /* NULL for an ACL or a quota. */
+    const char *topic;                   /* NULL for an ACL or a quota; empty for a default. */
     const struct manifest_topic *wanted; /* Also NULL for a topic that is deleted. */
     struct config_change change;         /* The key is NULL unless the row is a config. */
     const char *description;
     bool is_destructive;
     bool may_be_denied; /* The operator's right to delete the topic must be checked. */
 };
+
+/* Returns true if --prune covers the object `name` of a section that the file has. */
+bool apply_prunes(const struct apply_spec *s, int section, const char *name);
+/* Returns NULL if the query has not read the topic. */
+struct apply_topic *apply_find_topic(const struct apply_queried *queried, const char *name);
 
 /* The action's `plan` and `send` operations. */
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,

@@ -1,11 +1,13 @@
 /* Plans `cluster apply`: one row for each difference between a manifest and the cluster. A
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
 
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_configs.h"
 #include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/policy_preview.h"
+#include "console/actions/kinds/rebalance.h"
 #include "console/manifest/apply.h"
 #include "console/model/config_value.h"
 
@@ -15,12 +17,35 @@ struct planner {
     struct action_plan *plan;
     const struct action_spec *spec;
     const struct manifest *wanted;
-    const char *prune_prefix;
+    const struct apply_spec *apply;
     const struct model *model;
     const struct apply_queried *queried;
+    const struct action_plan *moves; /* The changes of replicas, as a plan of their own. */
     enum apply_step step;
     const char *error; /* The first one, or NULL. */
 };
+
+bool apply_prunes(const struct apply_spec *s, int section, const char *name)
+{
+    int line = section == MANIFEST_TOPICS     ? s->wanted.topics_line
+               : section == MANIFEST_DEFAULTS ? s->wanted.defaults.line
+                                              : s->wanted.security_lines[section];
+    return s->prune_prefix != NULL && line != 0 &&
+           starts_with(section == MANIFEST_DEFAULTS ? "" : name, s->prune_prefix) &&
+           manifest_find_exclusion(&s->wanted, section, name) == NULL;
+}
+
+static int compare_name(const void *name, const void *topic)
+{
+    return strcmp(name, ((const struct apply_topic *)topic)->name);
+}
+
+struct apply_topic *apply_find_topic(const struct apply_queried *queried, const char *name)
+{
+    return queried->topics == NULL ? NULL
+                                   : bsearch(name, queried->topics, (size_t)queried->topic_count,
+                                             sizeof *queried->topics, compare_name);
+}
 
 /* Attaches `data` to the newest row, and keeps the rows of one topic and step in one request. */
 static void complete_row(struct planner *pl, struct apply_row data, const char *description)
@@ -59,7 +84,8 @@ static const char *name_topic(struct planner *pl, const char *topic)
 
 static const char *name_config(struct planner *pl, const char *topic, const char *key)
 {
-    return arena_printf(&pl->plan->arena, APPLY_CONFIG_ROW "%s %s", topic, key);
+    return topic[0] == '\0' ? arena_printf(&pl->plan->arena, APPLY_DEFAULT_ROW "%s", key)
+                            : arena_printf(&pl->plan->arena, APPLY_CONFIG_ROW "%s %s", topic, key);
 }
 
 static const char *format_count(struct planner *pl, int count, const char *noun)
@@ -68,11 +94,53 @@ static const char *format_count(struct planner *pl, int count, const char *noun)
                      : arena_printf(&pl->plan->arena, "%d %s%s", count, noun, text_plural(count));
 }
 
-/* By convention a leading underscore marks the state of a service, as in _schemas. */
-static bool prunes_topic(const struct planner *pl, const struct model_topic *t)
+/* Makes the plan wait, and returns empty facts, if the query has not read the topic yet. */
+static const struct apply_topic *require_topic(struct planner *pl, const char *name)
 {
-    return pl->prune_prefix != NULL && pl->wanted->topics_line != 0 && !t->internal &&
-           t->name[0] != '_' && starts_with(t->name, pl->prune_prefix);
+    static const struct apply_topic unread;
+    const struct apply_topic *t = apply_find_topic(pl->queried, name);
+    pl->plan->pending |= t == NULL || (t->settings.read_ms == 0 && t->settings.error == NULL);
+    return t != NULL ? t : &unread;
+}
+
+static const char *explain_sparing(struct planner *pl, const char *topic)
+{
+    const struct model_setting *policy =
+        model_find_setting(&require_topic(pl, topic)->settings, "cleanup.policy");
+    return service_topics_explain(topic, policy == NULL || str_equal(policy->value, "compact"),
+                                  pl->queried->evidence);
+}
+
+static const struct manifest_config *find_config(const struct manifest_topic *w, const char *key)
+{
+    return ARRAY_FIND(c, w->configs, w->config_count, str_equal(c->change.key, key));
+}
+
+/* With eligible leader replicas, the controller sets a default min ISR and refuses to delete it
+ * (KIP-966). */
+static bool prunes_default(const struct planner *pl, const struct model_setting *s)
+{
+    return s->cluster_value != NULL && !s->read_only &&
+           !str_equal(s->name, "min.insync.replicas") &&
+           apply_prunes(pl->apply, MANIFEST_DEFAULTS, s->name);
+}
+
+/* Returns true if the plan changes the default of the topic config `key`, and sets *value to the
+ * new one, or to NULL if that is unknown. */
+static bool changes_default(const struct planner *pl, const char *key, const char **value)
+{
+    const char *names[] = {key, TEXT_FORMAT("log.%s", key), TEXT_FORMAT("log.cleaner.%s", key)};
+    FOR_EACH(name, names, ARRAY_LENGTH(names)) {
+        const struct manifest_config *c = find_config(&pl->wanted->defaults, *name);
+        struct model_setting now;
+        if (alter_configs_find_default(&pl->plan->arena, &pl->queried->broker, *name, &now) &&
+            (c != NULL ? !config_value_is_equivalent(now.cluster_value, c->change.value)
+                       : prunes_default(pl, &now))) {
+            *value = text_or(c != NULL ? c->change.value : NULL, now.fallback);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Makes the checks of `topic create` and `topic alter-config` that brokers do not make. Appends any
@@ -109,57 +177,159 @@ static void plan_creation(struct planner *pl, const struct manifest_topic *w)
     }
 }
 
+static enum apply_step step_of_config(const struct planner *pl, const struct model_setting *now,
+                                      const char *value, enum apply_step usual)
+{
+    bool raises = str_equal(now->name, "min.insync.replicas") &&
+                  config_value_number(value) > config_value_number(now->value);
+    return !raises || pl->moves->change_count == 0 ? usual
+           : usual == APPLY_ALTER_DEFAULTS         ? APPLY_RAISE_DEFAULT_MIN_ISR
+                                                   : APPLY_RAISE_MIN_ISR;
+}
+
+/* Plans a config of `t`, or a default if `t` is NULL, if that belongs to the current step. */
 static void plan_config(struct planner *pl, const struct manifest_topic *w,
                         const struct model_topic *t, const struct model_settings *s,
                         struct manifest_config c)
 {
     char description[TEXT_MAX] = "";
     const char *key = c.change.key;
-    const struct model_setting *now = alter_configs_find_topic_setting(s, key);
-    if (now == NULL || now->sensitive) {
-        refuse(pl, name_config(pl, w->name, key), c.line,
-               now == NULL ? "unknown config name"
-                           : "brokers hide its value; use `topic alter-config`");
+    enum apply_step step = t != NULL ? APPLY_ALTER_CONFIGS : APPLY_ALTER_DEFAULTS;
+    const struct model_setting *own = alter_configs_find_topic_setting(s, key);
+    struct model_setting now = own != NULL ? *own : (struct model_setting){0};
+    bool exists =
+        t != NULL ? own != NULL : alter_configs_find_default(&pl->plan->arena, s, key, &now);
+    const char *obstacle = !exists         ? "unknown config name"
+                           : now.sensitive ? "brokers hide its value; use `alter-config`"
+                           : now.read_only && c.change.value != NULL
+                               ? "read-only config; edit the brokers' config files"
+                               : NULL;
+    if (obstacle != NULL) {
+        if (pl->step == step) {
+            refuse(pl, name_config(pl, w->name, key), c.line, obstacle);
+        }
         return;
     }
-    const char *current = now->set ? now->value : NULL;
-    if (pl->spec->undo ? !undo_restores_text(pl->plan, &pl->spec->entry->rows[c.line], current)
-                       : config_value_is_equivalent(current, c.change.value)) {
+    if (t != NULL && c.change.value == NULL && changes_default(pl, key, &now.fallback)) {
+        step = APPLY_INHERIT_DEFAULTS;
+    }
+    const char *current = now.set ? now.value : NULL;
+    const char *next = text_or(c.change.value, now.fallback);
+    if (step_of_config(pl, &now, next, step) != pl->step ||
+        (pl->spec->undo ? !undo_restores_text(pl->plan, &pl->spec->entry->rows[c.line], current)
+                        : config_value_is_equivalent(current, c.change.value))) {
         return;
     }
     struct apply_row data = {.line = c.line, .wanted = w, .change = c.change};
-    data.is_destructive = alter_configs_changes_retention(now, c.change.value);
-    alter_configs_add_topic_row(pl->plan, t, now, c.change, description)->topic =
+    data.is_destructive = alter_configs_changes_retention(&now, c.change.value);
+    alter_configs_add_row(pl->plan, t, &now, c.change, description)->topic =
         name_config(pl, w->name, key);
-    complete_config(pl, data, model_replication_factor(t->partitions), description);
+    complete_config(pl, data,
+                    t != NULL && w->replicas.value < 0 ? model_replication_factor(t->partitions)
+                                                       : w->replicas.value,
+                    description);
 }
 
 static void plan_configs(struct planner *pl, const struct manifest_topic *w,
                          const struct model_topic *t)
 {
-    const struct model_settings *all = pl->queried->settings;
-    const struct model_settings *s = &all[w - pl->wanted->topics];
-    if (w->config_count == 0 && !prunes_topic(pl, t)) {
+    bool prunes = t == NULL ? apply_prunes(pl->apply, MANIFEST_DEFAULTS, "")
+                            : !t->internal && apply_prunes(pl->apply, MANIFEST_TOPICS, t->name) &&
+                                  service_topics_explain(t->name, false, SERVICE_NO_GROUP) == NULL;
+    if (w->config_count == 0 && !prunes) {
         return;
     }
-    if (s->error != NULL) {
-        refuse(pl, name_topic(pl, w->name), w->line, s->error);
-        return;
+    const struct model_settings *s =
+        t == NULL ? &pl->queried->broker : &require_topic(pl, t->name)->settings;
+    if (s->error != NULL && pl->step == APPLY_ALTER_CONFIGS) {
+        refuse(pl, t == NULL ? "defaults" : name_topic(pl, w->name), w->line, s->error);
     }
-    pl->plan->pending |= s->read_ms == 0;
+    pl->plan->pending |= s->read_ms == 0 && s->error == NULL;
     for (int i = 0; s->read_ms != 0 && i < w->config_count; i++) {
         plan_config(pl, w, t, s, w->configs[i]);
     }
-    for (int i = 0; prunes_topic(pl, t) && i < s->count; i++) {
+    for (int i = 0; prunes && i < s->count; i++) {
         const struct model_setting *now = &s->settings[i];
-        bool stays = !now->set || now->sensitive || manifest_ignores_config(now) ||
-                     ARRAY_ANY(config, w->configs, w->config_count,
-                               strcmp(config->change.key, now->name) == 0);
-        if (!stays) {
+        if ((t == NULL ? prunes_default(pl, now) : now->set) && !now->sensitive &&
+            !manifest_ignores_config(now) && find_config(w, now->name) == NULL) {
             const char *key = arena_strdup(&pl->plan->arena, now->name);
             plan_config(pl, w, t, s, (struct manifest_config){{key, NULL}, w->line});
         }
     }
+}
+
+/* Plans all replication factors together, so that the new replicas are spread evenly. The result
+ * uses the main plan's arena, and becomes its `data`. */
+static const struct action_plan *prepare_moves(struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model *m = pl->model;
+    struct action_plan *moves = arena_alloc(&plan->arena, sizeof *moves);
+    int *factors = arena_array(&plan->arena, (size_t)m->topic_count + 1, sizeof *factors);
+    bool differs = false;
+    FOR_EACH(w, pl->wanted->topics, pl->wanted->topic_count) {
+        const struct model_topic *t = model_find_topic(m, w->name);
+        if (t != NULL && w->replicas.value > 0 &&
+            ARRAY_ANY(p, t->partitions, t->partition_count,
+                      model_replication_factor(p) != w->replicas.value)) {
+            factors[t - m->topics] = w->replicas.value;
+            differs = true;
+        }
+    }
+    moves->arena = plan->arena;
+    moves->detail_count = 1; /* The first detail of a plan belongs to the engine. */
+    moves->previewed = plan->previewed != NULL ? plan->previewed->data : NULL;
+    if (pl->spec->undo && (pl->spec->entry->phases & 1u << ACTION_PHASE_REPLICAS) != 0) {
+        partition_replay_plan(moves, pl->spec, m, NULL);
+    } else if (differs && !rebalance_reuse(moves, m)) {
+        rebalance_plan(moves, m,
+                       (struct rebalance_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER,
+                                               .factors = factors},
+                       false);
+    }
+    plan->arena = moves->arena;
+    plan->pending = moves->pending;
+    plan->omissions = moves->omissions;
+    plan->omission_count = moves->omission_count;
+    plan->data = moves;
+    return moves;
+}
+
+static void plan_moves(struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    FOR_EACH(row, pl->moves->rows, pl->moves->row_count) {
+        char text[TEXT_MAX] = "";
+        const struct manifest_topic *w = manifest_find_topic(pl->wanted, row->topic);
+        int line = w != NULL ? w->replicas.line : 0;
+        if (row->skip_reason == NULL && pl->moves->possible) {
+            plan->rows[plan->row_count++] = *row;
+            plan->change_count++;
+            text_add(text, "replicas ");
+            rebalance_format_row(row, text);
+            complete_row(
+                pl,
+                (struct apply_row){.line = line,
+                                   .is_destructive = row->to_replicas.count < row->replicas.count},
+                text);
+        } else if (!pl->spec->undo) {
+            text_add(text, "partition %s-%d", row->topic, (int)row->partition);
+            refuse(pl, text, line, text_or(row->skip_reason, pl->moves->notice));
+        }
+    }
+}
+
+static void review_moves(struct action_plan *plan, const struct action_plan *moves)
+{
+    plan->phases |= moves->phases;
+    plan->needs_verification = true;
+    plan->copies_data = moves->copies_data;
+    plan->loads = moves->loads;
+    plan->load_count = moves->load_count;
+    FOR_EACH(detail, moves->details + 1, moves->detail_count - 1) {
+        PLAN_DETAIL(plan, detail->label, "%s", detail->text);
+    }
+    text_add(plan->notice, "%s", moves->notice);
 }
 
 static void plan_partitions(struct planner *pl, const struct manifest_topic *w,
@@ -169,21 +339,12 @@ static void plan_partitions(struct planner *pl, const struct manifest_topic *w,
     int count = w->partitions.value;
     const char *name = name_topic(pl, w->name);
     const char *before = format_count(pl, t->partition_count, "partition");
-    for (int i = 0; w->replicas.value > 0 && i < t->partition_count; i++) {
-        int factor = model_replication_factor(&t->partitions[i]);
-        if (factor != w->replicas.value) {
-            text_add(text,
-                     "its replication factor is %d; first run: barnabas topic set-replicas %s %d",
-                     factor, w->name, (int)w->replicas.value);
-            refuse(pl, name, w->replicas.line, text);
-            return;
-        }
-    }
     if (count > t->partition_count && !t->internal) {
         const char *after = format_count(pl, count, "partition");
         struct apply_row data = {.line = w->partitions.line, .wanted = w, .is_destructive = true};
         action_resource_row(pl->plan, name, before, after)->topic_id = t->id;
         text_add(text, "%s -> %s; keys will map to different partitions", before, after);
+        PLAN_EFFECT(pl->plan, EFFECT_USES_TOPIC, .topic = t->name);
         complete_row(pl, data, text);
     } else if (count > 0 && count != t->partition_count) {
         text_add(text, "it has %s, and %s", before,
@@ -195,6 +356,9 @@ static void plan_partitions(struct planner *pl, const struct manifest_topic *w,
 static void plan_topic(struct planner *pl, const struct manifest_topic *w)
 {
     const struct model_topic *t = model_find_topic(pl->model, w->name);
+    if (w->is_absent) {
+        return;
+    }
     if (pl->spec->undo &&
         (t == NULL || !uuid_equal(&t->id, &pl->spec->entry->rows[w->line].topic_id))) {
         if (pl->step == APPLY_ALTER_CONFIGS) {
@@ -206,23 +370,58 @@ static void plan_topic(struct planner *pl, const struct manifest_topic *w)
         }
     } else if (t->partition_count == 0) {
         pl->plan->pending = true;
-    } else if (pl->step == APPLY_ALTER_CONFIGS) {
-        plan_configs(pl, w, t);
     } else if (pl->step == APPLY_ADD_PARTITIONS) {
         plan_partitions(pl, w, t);
+    } else {
+        plan_configs(pl, w, t);
     }
 }
 
-static void plan_deletion(struct planner *pl, const struct model_topic *t)
+static void plan_deletion(struct planner *pl, const struct model_topic *t, int line)
 {
-    if (prunes_topic(pl, t) && !manifest_has_topic(pl->wanted, t->name)) {
-        const char *size = format_count(pl, t->partition_count, "partition");
-        struct apply_row data = {.line = pl->wanted->topics_line,
-                                 .topic = arena_strdup(&pl->plan->arena, t->name),
-                                 .is_destructive = true,
-                                 .may_be_denied = pl->model->security.restricted};
-        action_resource_row(pl->plan, name_topic(pl, t->name), size, NULL)->topic_id = t->id;
-        complete_row(pl, data, arena_printf(&pl->plan->arena, "%s and all records (delete)", size));
+    const char *size = format_count(pl, t->partition_count, "partition");
+    const char *new_hold = NULL;
+    int64_t hold_ms = changes_default(pl, "deleted.topic.retention.ms", &new_hold)
+                          ? MODEL_UNKNOWN
+                          : require_topic(pl, t->name)->hold_ms;
+    struct apply_row data = {.line = line,
+                             .topic = arena_strdup(&pl->plan->arena, t->name),
+                             .is_destructive = true,
+                             .may_be_denied = pl->model->security.restricted};
+    struct action_row *row = action_resource_row(pl->plan, name_topic(pl, t->name), size, NULL);
+    row->topic_id = t->id;
+    row->detail = hold_ms > 0    ? arena_printf(&pl->plan->arena, "held for %s", TEXT_AGE(hold_ms))
+                  : hold_ms == 0 ? "not held"
+                                 : "perhaps not held";
+    complete_row(pl, data, TEXT_FORMAT("%s (delete; %s)", size, row->detail));
+    PLAN_EFFECT(pl->plan, EFFECT_REMOVES_TOPIC, .topic = t->name, .row = row);
+}
+
+/* Plans the unwanted topics of `step`: those to delete, or those to spare. */
+static void plan_unwanted(struct planner *pl, enum apply_step step)
+{
+    pl->step = step;
+    FOR_EACH(t, pl->model->topics, pl->model->topic_count) {
+        const struct manifest_topic *w = manifest_find_topic(pl->wanted, t->name);
+        if (w != NULL ? !w->is_absent || !str_equal(w->name, t->name)
+                      : t->internal || !apply_prunes(pl->apply, MANIFEST_TOPICS, t->name)) {
+            continue;
+        }
+        int line = w != NULL ? w->line : pl->wanted->topics_line;
+        const char *reason = w != NULL ? NULL : explain_sparing(pl, t->name);
+        if ((reason != NULL) != (step == APPLY_SPARE)) {
+            continue;
+        }
+        if (reason != NULL) {
+            action_resource_row(pl->plan, name_topic(pl, t->name), NULL, NULL)->skip_reason =
+                reason;
+            pl->plan->change_count--;
+            complete_row(pl, (struct apply_row){.line = line}, TEXT_FORMAT("spared: %s", reason));
+        } else if (t->internal) {
+            refuse(pl, name_topic(pl, t->name), line, "an internal topic cannot be deleted");
+        } else {
+            plan_deletion(pl, t, line);
+        }
     }
 }
 
@@ -272,7 +471,7 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
     const struct model_part *part = &pl->model->parts[security_kinds[kind].part];
     struct security_list now = pl->model->security.entries[kind];
     int line = pl->wanted->security_lines[kind];
-    bool prunes = pl->prune_prefix != NULL && line != 0;
+    bool prunes = pl->apply->prune_prefix != NULL && line != 0;
     pl->plan->pending |= line != 0 && part->state != MODEL_READ && part->error == NULL;
     if (prunes && part->error != NULL) {
         refuse(pl, "--prune", line, security_unavailable(pl->model, kind, why));
@@ -282,7 +481,7 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
             plan_entry(pl, &w->entry, w->entry.value, w->line);
         }
         for (int i = 0; prunes && i < now.count; i++) {
-            if (manifest_prefix_covers_entry(pl->prune_prefix, &now.items[i]) &&
+            if (apply_prunes(pl->apply, (int)kind, manifest_entry_subject(&now.items[i])) &&
                 !manifest_has_entry(pl->wanted, &now.items[i])) {
                 plan_entry(pl, &now.items[i], NULL, line);
             }
@@ -293,7 +492,8 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
 /* Names a created, extended or deleted topic, which an undo cannot restore. */
 static void leave_out_topic(struct planner *pl, const struct action_row *row)
 {
-    if (!starts_with(row->topic, APPLY_TOPIC_ROW) || row->state == ACTION_ROW_FAILED) {
+    if (!starts_with(row->topic, APPLY_TOPIC_ROW) || row->state == ACTION_ROW_FAILED ||
+        row->skip_reason != NULL) {
         return;
     }
     const char *name = row->topic + strlen(APPLY_TOPIC_ROW);
@@ -319,14 +519,19 @@ static void review_plan(struct planner *pl, int first_acl)
     for (int i = 0; i < plan->row_count; i++) {
         const struct apply_row *data = plan->rows[i].data;
         destructive += data->is_destructive;
-        permanent += data->topic != NULL && data->step != APPLY_ALTER_CONFIGS;
+        permanent += data->step == APPLY_CREATE_TOPICS || data->step == APPLY_ADD_PARTITIONS ||
+                     data->step == APPLY_DELETE_TOPICS;
     }
     PLAN_DETAIL(plan, "changes", "%d, of which %d destructive", plan->row_count, destructive);
-    static const char limit[] = "new topics and partitions stay, and deleted topics are lost";
+    static const char limit[] =
+        "new topics and partitions stay, and only `topic undelete` restores a held topic";
     if (permanent == plan->row_count) {
         plan->irreversible = limit;
     } else if (permanent > 0) {
-        PLAN_DETAIL(plan, "undo", "only in part: %s", limit);
+        plan->undo_limit = arena_printf(&plan->arena, "only in part: %s", limit);
+    }
+    if (pl->moves->possible) {
+        review_moves(plan, pl->moves);
     }
     /* A pipeline that always confirms deletions must not thereby confirm a lockout. */
     bool locks_out = alter_security_review_acls(plan, first_acl, pl->model);
@@ -336,16 +541,17 @@ static void review_plan(struct planner *pl, int first_acl)
 static int count_possible_rows(const struct planner *pl)
 {
     enum { OTHER_ROWS_PER_TOPIC = 3 }; /* Its creation or new partitions, and errors. */
-    const struct model_settings *settings = pl->queried->settings;
-    int count = pl->model->topic_count + pl->wanted->entry_count;
+    int count = pl->moves->row_count + pl->queried->broker.count +
+                pl->wanted->defaults.config_count + 1 + pl->model->topic_count +
+                pl->wanted->entry_count;
     for (int kind = 0; kind < SECURITY_KINDS; kind++) {
         count += pl->model->security.entries[kind].count + 1;
     }
     for (int i = 0; i < pl->wanted->topic_count; i++) {
         count += OTHER_ROWS_PER_TOPIC + pl->wanted->topics[i].config_count;
-        for (int k = 0; k < settings[i].count; k++) {
-            count += settings[i].settings[k].set;
-        }
+    }
+    FOR_EACH(t, pl->queried->topics, pl->queried->topic_count) {
+        count += ARRAY_SUM(int, s, t->settings.settings, t->settings.count, s->set);
     }
     return count;
 }
@@ -354,35 +560,40 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
                 UNUSED struct err_text *text)
 {
     const struct apply_spec *s = spec->data;
-    struct planner pl = {
-        plan, spec, &s->wanted, s->prune_prefix, .model = m, .queried = spec->queried};
+    struct planner pl = {plan, spec, &s->wanted, s, .model = m, .queried = spec->queried};
     text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
+    pl.moves = prepare_moves(&pl);
     action_resource_begin(plan, count_possible_rows(&pl));
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
         leave_out_topic(&pl, &spec->entry->rows[i]);
     }
     for (; pl.step < APPLY_DELETE_TOPICS; pl.step++) {
+        if (pl.step == APPLY_MOVE_REPLICAS) {
+            plan_moves(&pl);
+        }
+        plan_configs(&pl, &s->wanted.defaults, NULL);
         for (int i = 0; i < s->wanted.topic_count; i++) {
             plan_topic(&pl, &s->wanted.topics[i]);
         }
     }
-    for (int i = 0; i < m->topic_count; i++) {
-        plan_deletion(&pl, &m->topics[i]);
-    }
+    plan_unwanted(&pl, APPLY_DELETE_TOPICS);
     plan_entries(&pl, SECURITY_POLICY, APPLY_POLICIES);
     plan->pending |= s->wanted.security_lines[SECURITY_POLICY] != 0 &&
                      m->parts[MODEL_POLICIES].state == MODEL_READ &&
                      !pl.queried->policies.is_requested;
     plan_entries(&pl, SECURITY_QUOTA, APPLY_DELETE_QUOTAS);
     int first_acl = plan->row_count;
-    plan_entries(&pl, SECURITY_ACL, APPLY_STEPS - 1);
+    plan_entries(&pl, SECURITY_ACL, APPLY_DELETE_CLUSTER_ACLS);
     if (plan->pending) {
         plan->row_count = plan->change_count = plan->omission_count = 0;
         text_add(plan->notice, "Waiting for the cluster's configs, ACLs and quotas.");
-    } else if (pl.error != NULL) {
+        return true;
+    }
+    if (pl.error != NULL) {
         text_add(plan->notice, "Cannot apply %s", TEXT_SAFE(pl.error));
         return true;
-    } else if (plan->row_count == 0) {
+    }
+    if (plan->row_count == 0) {
         plan->already_applied = true;
         text_add(plan->notice, "%s",
                  spec->undo ? "" : "Nothing to do: the cluster matches the file.");
@@ -392,6 +603,10 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
         plan->batch_rows = BATCH_ROWS;
         review_plan(&pl, first_acl);
         policy_preview_show(plan, &pl.queried->policies);
+    }
+    plan_unwanted(&pl, APPLY_SPARE);
+    if (plan->row_count > plan->change_count) {
+        PLAN_NOTE(plan, "To delete a spared topic, list it with `state: absent`.");
     }
     if (s->prune_prefix != NULL) {
         action_warn_hidden_topics(plan, m);

@@ -1,7 +1,8 @@
 /* Sends a batch of `cluster apply` as a sequence of requests, which the first failure ends.
  *
- * The whole plan is validated before its first change. DeleteTopics and the ACL APIs cannot
- * validate, so the operator's authorized operations (KIP-430) are checked for them instead. */
+ * The whole plan is validated before its first change. DeleteTopics, reassignments and the ACL APIs
+ * cannot validate, so the operator's authorized operations (KIP-430) are checked for them instead.
+ */
 
 #include "common/wire/acl_operations.h"
 #include "common/wire/messages/create_partitions.h"
@@ -11,6 +12,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/alter_security.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/manifest/apply.h"
@@ -149,7 +151,7 @@ static void read_topics(struct admin_request *r, const struct apply_row *first, 
 {
     if (first->step == APPLY_CREATE_TOPICS) {
         RECORD_TOPICS(r, ((const struct create_topics_response *)body)->topics, name)
-    } else if (first->step == APPLY_ALTER_CONFIGS) {
+    } else if (first->change.key != NULL) {
         const struct incremental_alter_configs_response *response = body;
         RECORD_TOPICS(r, response->responses, resource_name)
     } else if (first->step == APPLY_ADD_PARTITIONS) {
@@ -174,7 +176,7 @@ static void read_entries(struct admin_request *r, const struct sequence *s, cons
         record_result(r, s->from, s->to,
                       check_right(response->cluster_authorized_operations, KAFKA_ALTER,
                                   KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-                                  "changing ACLs requires Alter on the cluster"));
+                                  "changing ACLs or replicas requires Alter on the cluster"));
     } else if (s->security_api == WIRE_ALTER_CLIENT_QUOTAS ||
                s->security_api == WIRE_ALTER_POLICIES) {
         record_result(r, s->from, s->to, alter_security_result(s->security_api, body, 0));
@@ -206,8 +208,11 @@ static void send_topics(struct admin_request *r, const struct sequence *s, enum 
     }
     if (step == APPLY_CREATE_TOPICS) {
         resource_requests_create_topics(r, topics, count);
-    } else if (step == APPLY_ALTER_CONFIGS) {
-        resource_requests_alter_configs(r, cluster_any(), CONFIG_RESOURCE_TOPIC, topics, count);
+    } else if (row_at(r, s->from)->change.key != NULL) {
+        resource_requests_alter_configs(r, cluster_any(),
+                                        topics->name[0] == '\0' ? CONFIG_RESOURCE_BROKER
+                                                                : CONFIG_RESOURCE_TOPIC,
+                                        topics, count);
     } else if (step == APPLY_ADD_PARTITIONS) {
         resource_requests_add_partitions(r, topics, count);
     } else if (!r->validate_only) {
@@ -228,20 +233,24 @@ static void send_next(struct admin_request *r)
     static const struct describe_cluster_request rights = {
         .include_cluster_authorized_operations = true, .endpoint_type = 1};
     struct sequence *s = r->data;
-    if (r->validate_only && s->to == r->plan->row_count && !s->is_dry_run) {
+    if (r->validate_only && s->to == r->plan->change_count && !s->is_dry_run) {
         r->validate_only = false;
         s->to = r->batch.from;
     }
     s->answered = 0;
     s->from = s->to;
-    s->to = end_of_request(r, s->from, r->validate_only ? r->plan->row_count : r->batch.to);
-    if (s->to == s->from) {
+    s->to = end_of_request(r, s->from,
+                           r->validate_only ? r->plan->change_count
+                                            : MIN(r->batch.to, r->plan->change_count));
+    if (!r->validate_only && r->batch.phase != ACTION_PHASE_RESOURCE) {
+        admin_request_send_partitions(r);
+    } else if (s->to == s->from) {
         admin_request_set_result(r, KAFKA_NONE, WIRE_STR_NULL);
     } else if (row_at(r, s->from)->topic != NULL) {
         send_topics(r, s, row_at(r, s->from)->step);
-    } else if (r->validate_only && row_at(r, s->from)->entry.kind == SECURITY_ACL) {
+    } else if (r->validate_only && (row_at(r, s->from)->entry.kind == SECURITY_ACL ||
+                                    row_at(r, s->from)->step == APPLY_MOVE_REPLICAS)) {
         s->security_api = WIRE_DESCRIBE_CLUSTER;
-        s->to = r->plan->row_count;
         admin_request_send(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, INT16_MAX, &rights);
     } else {
         s->security_api = alter_security_send_rows(r, s->from, s->to);
@@ -268,6 +277,6 @@ void apply_send(struct admin_request *r, const struct action *a)
     struct sequence s = {spec->wanted.path, r->validate_only, .to = r->batch.from};
     r->data = arena_dup(&r->arena, &s, sizeof s);
     r->read_response = read_response;
-    r->validate_only = r->batch.from == 0;
+    r->validate_only = a->sent_count <= 1;
     send_next(r);
 }

@@ -87,7 +87,7 @@ static json_t *encode_entries(struct security_list entries, const char *prefix)
     json_t *list = json_array();
     json_t *previous = NULL;
     FOR_EACH_ITEM(e, entries) {
-        if (!manifest_prefix_covers_entry(prefix, e)) {
+        if (!starts_with(manifest_entry_subject(e), prefix)) {
             continue;
         }
         json_t *subject = encode_subject(e);
@@ -110,9 +110,25 @@ static json_t *encode_entries(struct security_list entries, const char *prefix)
     return list;
 }
 
-/* An exported stored table has the section with its name. */
-static const char *const sections[] = {
-    [SECURITY_ACL] = "acls", [SECURITY_QUOTA] = "quotas", [SECURITY_POLICY] = "policies"};
+/* Every broker reports the cluster's defaults, and none reveals a sensitive one. */
+static void add_defaults(json_t *root, const struct model *m, json_t *gaps)
+{
+    const struct model_settings *broker = ARRAY_FIND(
+        s, m->settings, m->settings_count, s->broker != MODEL_NO_BROKER && s->read_ms != 0);
+    if (broker == NULL) {
+        json_array_append_new(
+            gaps,
+            json_string("the cluster's defaults could not be read; they require DescribeConfigs"));
+        return;
+    }
+    json_t *defaults = ensure_member(root, "defaults", json_object);
+    FOR_EACH(s, broker->settings, broker->count) {
+        if (s->cluster_value != NULL && !s->sensitive && !s->read_only &&
+            !manifest_ignores_config(s)) {
+            set_text(defaults, s->name, s->cluster_value);
+        }
+    }
+}
 
 static void add_section(json_t *root, const struct model *m, enum security_kind kind,
                         const char *prefix, json_t *gaps)
@@ -124,7 +140,7 @@ static void add_section(json_t *root, const struct model *m, enum security_kind 
         }
         json_array_append_new(gaps, json_text_encode(why));
     } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
-        json_object_set_new(root, sections[kind],
+        json_object_set_new(root, manifest_sections[kind],
                             encode_entries(m->security.entries[kind], prefix));
     }
 }
@@ -138,6 +154,8 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
     }
     if (prefix[0] != '\0') {
         set_text(root, "prefix", prefix);
+    } else {
+        add_defaults(root, m, gaps);
     }
     json_t *topics = ensure_member(root, "topics", json_array);
     for (int i = 0; i < m->topic_count; i++) {
@@ -148,7 +166,7 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
     add_section(root, m, SECURITY_ACL, prefix, gaps);
     add_section(root, m, SECURITY_QUOTA, prefix, gaps);
     FOR_EACH(table, stored_table_defs, STORED_TABLE_COUNT) {
-        int kind = FIND_INDEX(i, (int)ARRAY_LENGTH(sections), str_equal(sections[i], table->name));
+        int kind = FIND_INDEX(i, SECURITY_KINDS, str_equal(manifest_sections[i], table->name));
         ASSERT(kind >= 0 || !table->is_exported);
         /* Apache Kafka has no stored tables, so their absence is not a gap. */
         if (table->is_exported && !m->parts[security_kinds[kind].part].is_unsupported) {

@@ -1,10 +1,18 @@
 #include "console/manifest/manifest.h"
 
+#include <fnmatch.h>
+
 #include "console/actions/engine/action_ops.h"
 #include "console/manifest/yaml_reader.h"
 #include "console/model/security_syntax.h"
 
 enum { MAX_MEMORY_BYTES = 256 << 20 };
+
+const char *const manifest_sections[MANIFEST_SECTIONS] = {[SECURITY_ACL] = "acls",
+                                                          [SECURITY_QUOTA] = "quotas",
+                                                          [SECURITY_POLICY] = "policies",
+                                                          [MANIFEST_TOPICS] = "topics",
+                                                          [MANIFEST_DEFAULTS] = "defaults"};
 
 /* Kafka refuses two topics whose names differ only in '.' and '_', so they compare as equal. */
 static int compare_topics(const void *left, const void *right)
@@ -54,19 +62,31 @@ static struct manifest_config read_config(struct yaml_reader *r, struct yaml_mem
     return c;
 }
 
+static void read_configs(struct yaml_reader *r, const yaml_node_t *node, struct manifest_topic *t)
+{
+    struct yaml_mapping configs;
+    yaml_reader_mapping(r, node, NULL, &configs);
+    t->configs = arena_array(r->arena, (size_t)configs.count + 1, sizeof *t->configs);
+    for (int i = 0; i < configs.count; i++) {
+        t->configs[t->config_count++] = read_config(r, configs.members[i]);
+    }
+}
+
 static void read_topic(struct yaml_reader *r, const yaml_node_t *node, struct manifest_topic *t)
 {
     struct yaml_mapping m;
-    struct yaml_mapping configs;
-    yaml_reader_mapping(r, node, "name partitions replication_factor configs", &m);
+    yaml_reader_mapping(r, node, "name partitions replication_factor configs state", &m);
     t->line = m.line;
     t->name = yaml_reader_text(r, yaml_reader_require(r, &m, "name"), "");
     t->partitions = read_count(r, yaml_reader_find(&m, "partitions"), ACTION_MAX_PARTITIONS);
     t->replicas = read_count(r, yaml_reader_find(&m, "replication_factor"), INT16_MAX);
-    yaml_reader_mapping(r, yaml_reader_find(&m, "configs").value, NULL, &configs);
-    t->configs = arena_array(r->arena, (size_t)configs.count + 1, sizeof *t->configs);
-    for (int i = 0; i < configs.count; i++) {
-        t->configs[t->config_count++] = read_config(r, configs.members[i]);
+    read_configs(r, yaml_reader_find(&m, "configs").value, t);
+    struct yaml_member state = yaml_reader_find(&m, "state");
+    t->is_absent = str_equal(yaml_reader_text(r, state, NULL), "absent");
+    if (t->is_absent && m.count > 2) {
+        yaml_reader_fail(r, state.line, "an absent topic has only a name; remove its other keys");
+    } else if (!t->is_absent && !str_equal(yaml_reader_text(r, state, "present"), "present")) {
+        yaml_reader_fail(r, state.line, "state: expected present or absent");
     }
 }
 
@@ -181,9 +201,14 @@ static void read_policy(struct yaml_reader *r, const yaml_node_t *node, struct b
     }
 }
 
-static void sort_and_reject_duplicates(struct yaml_reader *r, struct manifest *m)
+void manifest_sort_topics(struct manifest *m)
 {
     qsort(m->topics, (size_t)m->topic_count, sizeof *m->topics, compare_topics);
+}
+
+static void sort_and_reject_duplicates(struct yaml_reader *r, struct manifest *m)
+{
+    manifest_sort_topics(m);
     qsort(m->entries, (size_t)m->entry_count, sizeof *m->entries, compare_entries);
     for (const struct manifest_topic *t = m->topics + 1; t < m->topics + m->topic_count; t++) {
         if (compare_topics(t - 1, t) == 0) {
@@ -201,14 +226,63 @@ static void sort_and_reject_duplicates(struct yaml_reader *r, struct manifest *m
     }
 }
 
+static void reject_excluded(struct yaml_reader *r, const struct manifest *m, int section,
+                            const char *name, int line)
+{
+    const struct manifest_exclusion *x =
+        r->failed ? NULL : manifest_find_exclusion(m, section, name);
+    if (x != NULL) {
+        yaml_reader_fail(r, line,
+                         "%.249s is listed, but line %d excludes it; remove one of the two", name,
+                         x->line);
+    }
+}
+
+/* Runs after the other sections, which must not contradict the patterns. */
+static void read_exclusions(struct yaml_reader *r, const yaml_node_t *node, struct manifest *m)
+{
+    struct yaml_mapping lists;
+    yaml_reader_mapping(r, node, "topics defaults acls quotas policies", &lists);
+    FOR_EACH(list, lists.members, lists.count) {
+        int section = FIND_INDEX(i, MANIFEST_SECTIONS, str_equal(manifest_sections[i], list->key));
+        for (int i = 0; i < yaml_reader_length(r, *list); i++) {
+            struct yaml_member item = yaml_reader_item(r, *list, i);
+            const char *pattern = yaml_reader_text(r, item, "");
+            if (m->exclusion_count == MANIFEST_MAX_EXCLUSIONS || strlen(pattern) >= TEXT_MAX) {
+                yaml_reader_fail(r, item.line,
+                                 "exclude: at most %d patterns of %d bytes are allowed",
+                                 MANIFEST_MAX_EXCLUSIONS, TEXT_MAX - 1);
+                return;
+            }
+            /* A regular expression would match nothing, and so protect nothing. */
+            if (section == MANIFEST_TOPICS &&
+                (pattern[0] == '^' || strpbrk(pattern, "$|(+{, ") != NULL)) {
+                yaml_reader_fail(r, item.line,
+                                 "exclude: expected a name with the wildcards *, ? or [...]");
+            }
+            m->exclusions[m->exclusion_count++] =
+                (struct manifest_exclusion){section, pattern, item.line};
+        }
+    }
+    FOR_EACH(t, m->topics, m->topic_count) {
+        reject_excluded(r, m, MANIFEST_TOPICS, t->name, t->line);
+    }
+    FOR_EACH(c, m->defaults.configs, m->defaults.config_count) {
+        reject_excluded(r, m, MANIFEST_DEFAULTS, c->change.key, c->line);
+    }
+    FOR_EACH(e, m->entries, m->entry_count) {
+        reject_excluded(r, m, (int)e->entry.kind, manifest_entry_subject(&e->entry), e->line);
+    }
+}
+
 bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
                    struct err_text *text)
 {
     struct yaml_reader r = {.path = path, .arena = arena, .text = text};
     struct yaml_mapping root;
     LOCAL_BYTES(entries);
-    yaml_reader_mapping(&r, yaml_reader_open(&r), "topics acls quotas policies prefix incomplete",
-                        &root);
+    yaml_reader_mapping(&r, yaml_reader_open(&r),
+                        "topics acls quotas policies defaults exclude prefix incomplete", &root);
     struct yaml_member topics = yaml_reader_find(&root, "topics");
     struct yaml_member acls = yaml_reader_find(&root, "acls");
     struct yaml_member quotas = yaml_reader_find(&root, "quotas");
@@ -237,15 +311,26 @@ bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
     out->entry_count = (int)(entries.size / sizeof *out->entries);
     out->entries = entries.size == 0 ? arena_alloc(arena, sizeof *out->entries)
                                      : arena_dup(arena, entries.data, entries.size);
+    struct yaml_member defaults = yaml_reader_find(&root, "defaults");
+    out->defaults = (struct manifest_topic){.name = "", .line = defaults.line};
+    read_configs(&r, defaults.value, &out->defaults);
+    read_exclusions(&r, yaml_reader_find(&root, "exclude").value, out);
     sort_and_reject_duplicates(&r, out);
     yaml_reader_close(&r);
     return !r.failed;
 }
 
-bool manifest_has_topic(const struct manifest *m, const char *name)
+const struct manifest_exclusion *manifest_find_exclusion(const struct manifest *m, int section,
+                                                         const char *name)
+{
+    return ARRAY_FIND(x, m->exclusions, m->exclusion_count,
+                      x->section == section && fnmatch(x->pattern, name, 0) == 0);
+}
+
+const struct manifest_topic *manifest_find_topic(const struct manifest *m, const char *name)
 {
     struct manifest_topic key = {.name = name};
-    return bsearch(&key, m->topics, (size_t)m->topic_count, sizeof key, compare_topics) != NULL;
+    return bsearch(&key, m->topics, (size_t)m->topic_count, sizeof key, compare_topics);
 }
 
 bool manifest_has_entry(const struct manifest *m, const struct security_entry *e)
@@ -254,7 +339,7 @@ bool manifest_has_entry(const struct manifest *m, const struct security_entry *e
     return bsearch(&key, m->entries, (size_t)m->entry_count, sizeof key, compare_entries) != NULL;
 }
 
-bool manifest_prefix_covers_entry(const char *prefix, const struct security_entry *e)
+const char *manifest_entry_subject(const struct security_entry *e)
 {
     const char *name = e->entity[e->entity[QUOTA_USER] != NULL ? QUOTA_USER : QUOTA_CLIENT];
     if (e->kind == SECURITY_ACL && e->acl.resource_type != ACL_CLUSTER) {
@@ -262,11 +347,12 @@ bool manifest_prefix_covers_entry(const char *prefix, const struct security_entr
     } else if (e->kind == SECURITY_POLICY) {
         name = e->prefix;
     }
-    return starts_with(name == NULL ? "" : name, prefix);
+    return text_or(name, "");
 }
 
 bool manifest_ignores_config(const struct model_setting *s)
 {
-    return strstr(s->name, ".replication.throttled.replicas") != NULL && s->value != NULL &&
-           strchr(s->value, ':') != NULL;
+    return str_equal(s->name, "clock.confirmed.time.ms") ||
+           (strstr(s->name, ".replication.throttled.replicas") != NULL && s->value != NULL &&
+            strchr(s->value, ':') != NULL);
 }

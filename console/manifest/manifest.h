@@ -1,5 +1,6 @@
 /* A manifest is the YAML file that `cluster export` writes and `cluster apply` reads: the wanted
- * topics, topic configs, ACLs, quotas and policies. The guide describes its format. */
+ * cluster defaults, topics, topic configs, ACLs, quotas and policies. The guide describes its
+ * format. */
 #pragma once
 
 #include "console/actions/kinds/config_list.h"
@@ -22,6 +23,7 @@ struct manifest_topic {
     struct manifest_count replicas;
     struct manifest_config *configs;
     int config_count;
+    bool is_absent; /* The file asks for its deletion. */
 };
 
 /* One ACL with one operation, one quota of one entity, or one rule of a policy. */
@@ -29,6 +31,18 @@ struct manifest_entry {
     struct security_entry entry;
     int line;
 };
+
+/* The sections of ACLs, quotas and policies are numbered by enum security_kind. */
+enum { MANIFEST_TOPICS = SECURITY_KINDS, MANIFEST_DEFAULTS, MANIFEST_SECTIONS };
+extern const char *const manifest_sections[MANIFEST_SECTIONS]; /* Their keys; NULL for users. */
+
+struct manifest_exclusion {
+    int section;
+    const char *pattern;
+    int line;
+};
+
+enum { MANIFEST_MAX_EXCLUSIONS = 256 };
 
 struct manifest {
     const char *path;
@@ -41,18 +55,25 @@ struct manifest {
     int topic_count;
     struct manifest_entry *entries;
     int entry_count;
+    struct manifest_topic defaults; /* Has only configs, and the line of its key or 0. */
+    struct manifest_exclusion exclusions[MANIFEST_MAX_EXCLUSIONS];
+    int exclusion_count;
 };
 
 /* Reads the file at `path` into `arena`. Returns false, with "PATH:LINE: REASON" in `text`, if it
  * is unreadable, invalid or too large. Only a broker can check the names and values of configs. */
 bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
                    struct err_text *text);
-bool manifest_has_topic(const struct manifest *m, const char *name);
+void manifest_sort_topics(struct manifest *m);
+const struct manifest_topic *manifest_find_topic(const struct manifest *m, const char *name);
+/* Returns the first pattern that excludes `name` from the section, or NULL. */
+const struct manifest_exclusion *manifest_find_exclusion(const struct manifest *m, int section,
+                                                         const char *name);
 bool manifest_has_entry(const struct manifest *m, const struct security_entry *e);
 
-/* Returns true if an ACL's resource, or a quota's user or else its client, starts with `prefix`.
- * Only the empty prefix covers the ACLs on the cluster and the quotas of addresses. */
-bool manifest_prefix_covers_entry(const char *prefix, const struct security_entry *e);
-/* Returns true for a list of throttled replicas. It belongs to a reassignment and names this
- * cluster's brokers, so it is neither exported nor pruned. */
+/* Returns the name that prefixes and patterns match: an ACL's resource, a quota's user or else its
+ * client, or a policy's prefix. It is empty for ACLs on the cluster and quotas of addresses. */
+const char *manifest_entry_subject(const struct security_entry *e);
+/* Returns true for a list of throttled replicas and for a confirmation of the clock. Each belongs
+ * to one event in one cluster, so it is neither exported nor pruned. */
 bool manifest_ignores_config(const struct model_setting *s);

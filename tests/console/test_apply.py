@@ -43,6 +43,8 @@ quotas:
 - {ip: 10.0.0.1, limits: {connections: 5}}
 '''
 EXPORTED = '''\
+defaults:
+  min.insync.replicas: "1"
 topics:
 - name: "1e3"
   partitions: 1
@@ -146,6 +148,14 @@ class Files(Case):
                 (rule % ('User:a', 'cluster', ''), ':4: expected operations'),
                 ('quotas:\n- limits: {fetch: 1}', ':2: expected a user'),
                 ('quotas:\n- {user: a, limits: {fetch: 1}}\n- {user: a, limits: {consumer_byte_rate: 2}}', ':3: duplicate quota'),
+                ('exclude: {topics: ["a*"]}\ntopics:\n- name: ab', ':3: ab is listed, but line 1 excludes it'),
+                ('defaults: {log.roll.ms: 1}\nexclude: {defaults: ["log.*"]}', ':1: log.roll.ms is listed, but line 2'),
+                (rule % ('User:a', 'topic:t', 'All') + 'exclude: {acls: [t]}', ':2: t is listed, but line 5'),
+                ('exclude: {topics: ["^tmp"]}', ':1: exclude: expected a name'),
+                ('exclude: {topics: [%s]}' % ('a,' * 257), 'at most 256'),
+                ('exclude: {groups: [a]}', ':1: unknown key groups'),
+                ('topics:\n- {name: a, state: gone}', ':2: state: expected'),
+                ('topics:\n- {name: a, state: absent, partitions: 1}', ':2: an absent topic has only a name'),
                 ('&a {<<: *a }', ':1: merge keys are nested'),
                 (bomb, 'once its aliases are expanded'),
                 ('[' * 100000, '16 levels'),
@@ -172,7 +182,11 @@ class Files(Case):
         before = self.export()
         for text, error in (
                 ('- name: old\n  partitions: 1', ':4: .*cannot be reduced'),
-                ('- name: old\n  replication_factor: 2', ':4: .*barnabas topic set-replicas old 2'),
+                ('- name: old\n  replication_factor: 2', ':4: .*not enough live brokers'),
+                ('defaults:\n  log.retension.ms: 1', ':4: .*unknown config'),
+                ('defaults:\n  node.id: 2', ':4: .*read-only'),
+                ('defaults:\n  ssl.key.password: fake', ':4: .*hide its value'),
+                ('defaults:\n  log.preallocate: no', ':4: default log.preallocate'),
                 ('- name: new\n  replication_factor: 2', ':4: topic new'),
                 ('- name: old\n  configs:\n    retension.ms: 1', ':5: .*unknown config'),
                 ('- name: old\n  configs:\n    flush.ms: 1\n    preallocate: no', ':6: config old preallocate'),
@@ -208,15 +222,17 @@ class Changes(Case):
         self.apply(old)
 
         def changes(file, *args, status=4):
-            return [row['name'] for row in json.loads(self.apply(file, *args, '--format', 'json', status=status))['changes']]
+            return [row['name'] for row in json.loads(self.apply(file, *args, '--format', 'json', status=status))['changes'] if not row['skip_reason']]
 
         self.apply('topics: [{name: a.kept}]\nacls: []', '--dry-run')
         self.apply(self.export('--prefix', 'a.'), '--prune', '--dry-run')
         self.assertEqual(changes('topics: []', '--prune', '--dry-run'), ['topic a.gone', 'topic a.kept', 'topic b'])
+        self.assertEqual(changes({**dict.fromkeys(old, []), 'exclude': dict.fromkeys(old, ['a.*', '_*'])}, '--prune', '--dry-run'),
+                         ['topic b', 'quota user=b consumer_byte_rate', 'acl allow User:x Read topic:b'])
         new = {'topics': [{'name': 'a.kept', 'partitions': 2}, {'name': 'a.new', 'configs': {'flush.ms': 6}}],
                'acls': old['acls'][:1], 'quotas': [{'user': 'a.kept', 'limits': {'fetch': 6}}]}
         self.assertEqual(changes(new, '--prune', '--prefix', 'a.', *CONFIRM, status=0), [
-            'topic a.new', 'config a.new flush.ms', 'config a.kept flush.ms', 'topic a.kept', 'topic a.gone',
+            'config a.kept flush.ms', 'topic a.new', 'config a.new flush.ms', 'topic a.kept', 'topic a.gone',
             'quota user=a.kept consumer_byte_rate', 'quota user=a.gone consumer_byte_rate', 'acl allow User:x Read topic:a.gone'])
         self.assertRegex(self.console('change', 'undo', 'last', status=1), r'4 restored, 3 left out.\n.*`barnabas topic delete \S+ -b \S+`')
         old['topics'].append(new['topics'][1])
@@ -279,7 +295,8 @@ class Large(Case):
         self.apply(new)
         self.apply(new, '--prune', '--dry-run')
         self.console('change', 'undo', 'last')
-        self.assertEqual(json.loads(self.export('--format', 'json')), old)
+        self.assertEqual(json.loads(self.export('--format', 'json'))['topics'], old['topics'])
+        self.apply('topics: []', '--prune', *CONFIRM)
 
 
 kafka = Variant('long', 'interop', SOFTWARE=KAFKA)

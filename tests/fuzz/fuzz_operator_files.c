@@ -29,7 +29,9 @@ static void read_file(const char *path, struct arena *arena)
     if (check_result(manifest_read(&manifest, arena, path, &why), path, &why)) {
         /* Pruning deletes whatever these searches miss. */
         FOR_EACH(t, manifest.topics, manifest.topic_count) {
-            ASSERT(manifest_has_topic(&manifest, t->name));
+            ASSERT(manifest_find_topic(&manifest, t->name) == t);
+            ASSERT(manifest_find_exclusion(&manifest, MANIFEST_TOPICS, t->name) == NULL);
+            ASSERT(!t->is_absent || t->config_count == 0);
         }
         FOR_EACH(e, manifest.entries, manifest.entry_count) {
             ASSERT(manifest_has_entry(&manifest, &e->entry));

@@ -584,17 +584,40 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
     text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ", text_or(r->skip_reason, ""));
 }
 
-struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
-                                               const struct model_topic *t,
-                                               const struct model_setting *now,
-                                               struct config_change change, char out[TEXT_MAX])
+bool alter_configs_find_default(struct arena *arena, const struct model_settings *broker,
+                                const char *key, struct model_setting *out)
+{
+    static const struct action_spec cluster = {.broker = MODEL_NO_BROKER};
+    const struct model_setting *now = find_setting(&cluster, broker, key);
+    if (now == NULL) {
+        return false;
+    }
+    *out = *now;
+    out->name = key;
+    out->set = now->cluster_value != NULL;
+    out->fallback =
+        arena_strdup_or_null(arena, value_in_force(broker, key, now->fallback, TEXT_BUFFER));
+    if (str_equal(now->source, "broker")) { /* Its own override hides the shared values. */
+        out->value = text_or(now->cluster_value, out->fallback);
+        out->fallback = out->source = NULL;
+    }
+    out->value = arena_strdup_or_null(arena, value_in_force(broker, key, out->value, TEXT_BUFFER));
+    return true;
+}
+
+struct action_row *alter_configs_add_row(struct action_plan *plan, const struct model_topic *t,
+                                         const struct model_setting *now,
+                                         struct config_change change, char out[TEXT_MAX])
 {
     struct action_row *row =
         action_resource_row(plan, change.key, now->set ? now->value : NULL, change.value);
     struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
     data->change = change;
     row->data = data;
-    row->topic_id = t->id;
+    row->topic_id = t == NULL ? row->topic_id : t->id;
+    PLAN_EFFECT(plan, EFFECT_CHANGES_SETTING, .topic = t == NULL ? NULL : t->name,
+                .broker = MODEL_NO_BROKER, .key = change.key, .old_value = now->value,
+                .new_value = text_or(change.value, now->fallback));
     add_inherited_values(plan, row, data, now);
     format_row(row, out);
     return row;

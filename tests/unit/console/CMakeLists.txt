@@ -31,6 +31,10 @@ unit_test(test_console_kafka_files
   SOURCES test_console_kafka_files.c
   USES console_kinds base)
 
+unit_test(test_console_service_topics
+  SOURCES test_console_service_topics.c
+  USES console_manifest base)
+
 unit_test(test_console_options
   SOURCES test_console_options.c
   USES console_app base)
