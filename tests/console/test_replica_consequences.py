@@ -46,11 +46,11 @@ class Topic:
     def size(self, partition, broker):
         return sum(map(os.path.getsize, glob.glob('%s/%s-%d/*.log' % (self.nodes.broker(broker).data, self.name, partition))))
 
-    def check(self, line, confirm=None, is_sized=True):
+    def check(self, line, confirm=None, is_sized=True, preview_status=0):
         """Previews a command, runs it, and compares the two. Returns the preview."""
         before = self.state()
         sizes = {(p, broker): self.size(p, broker) for p in before for broker in before[p]}
-        preview = self.run(line + ' --dry-run')
+        preview = self.run(line + ' --dry-run', preview_status)
         if confirm:
             assert 'requires --confirm' in str(self.run(line, status=1))
         assert self.state() == before
@@ -101,6 +101,13 @@ def test_dropping_copies_needs_confirmation(topic, tmp_path):
     topic.check('partition reassign TOPIC-0 1,4')
     (tmp_path / 'plan').write_text(json.dumps(dict(version=1, partitions=[dict(topic=topic.name, partition=0, replicas=[2])])))
     topic.check('partition reassign @%s/plan' % tmp_path, 'cluster')
+
+
+def test_apply(topic, tmp_path):
+    topic.create([1, 2, 3], [2, 3, 1])
+    exported = topic.nodes.command('cluster', 'export')
+    (tmp_path / 'cluster.yaml').write_text(exported.replace('replication_factor: 3', 'replication_factor: 2'))
+    topic.check('cluster apply %s/cluster.yaml' % tmp_path, 'cluster', preview_status=4)
 
 
 def test_drain_and_fill(topic):
