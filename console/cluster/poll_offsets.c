@@ -157,15 +157,26 @@ void offset_sampling_free(struct offset_sampling *s)
     s->first_marks = NULL;
 }
 
+/* Most topics have none, and memcmp() checks that many times faster than a loop. */
+static bool has_marks(const uint8_t *marks, int count)
+{
+    return count > 0 && (marks[0] != 0 || memcmp(marks, marks + 1, (size_t)count - 1) != 0);
+}
+
 /* Adds the leader, or else each follower, of every partition that has `flag`. */
 static void collect(const struct poll *p, uint8_t flag, bool leaders,
                     struct list_offsets_builder *b)
 {
-    const uint8_t *mark = p->sampling.marks;
+    const uint8_t *next = p->sampling.marks;
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
-        for (int j = 0; j < t->partition_count; j++, mark++) {
+        const uint8_t *marks = next;
+        next += t->partition_count;
+        if (!has_marks(marks, t->partition_count)) {
+            continue;
+        }
+        for (int j = 0; j < t->partition_count; j++) {
             const struct model_partition *part = &t->partitions[j];
-            for (int k = 0; (*mark & flag) != 0 && k < part->replica_count; k++) {
+            for (int k = 0; (marks[j] & flag) != 0 && k < part->replica_count; k++) {
                 if ((part->replicas[k].broker == part->leader) == leaders) {
                     list_offsets_builder_add(b, part->replicas[k].broker, t->name, part->partition);
                 }

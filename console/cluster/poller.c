@@ -581,7 +581,9 @@ static bool has_room(const struct call *c)
 enum {
     LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
                            1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING |
-                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE | 1u << MODEL_LINKS
+                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE | 1u << MODEL_LINKS |
+                           1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
+                           1u << MODEL_POLICIES | 1u << MODEL_TOKENS
 };
 
 static void apply_response(struct call *c, const void *response)

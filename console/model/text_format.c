@@ -44,6 +44,12 @@ static size_t next_char(const char *s, mbstate_t *state, char out[8], int *cells
     if (*s == '\0') {
         return 0;
     }
+    if (*s >= ' ' && *s <= '~') { /* The locale's functions would take most of a frame's time. */
+        out[0] = *s;
+        out[1] = '\0';
+        *cells = 1;
+        return 1;
+    }
     wchar_t wide = 0;
     size_t used = mbrtowc(&wide, s, strnlen(s, 8), state);
     if (used == (size_t)-1 || used == (size_t)-2 || used == 0 || used > 7) {

@@ -10,6 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/describe_quorum.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/list_offsets.h"
@@ -256,6 +257,10 @@ static void on_idle(uv_idle_t *idle)
             q.request.done(q.request.ctx,
                            &(struct client_result){.error = ERR_UNSUPPORTED,
                                                    .error_message = "not supported"});
+        } else if (q.request.api_key == WIRE_DESCRIBE_POLICIES) {
+            struct describe_policies_response none = {0};
+            q.request.done(q.request.ctx,
+                           &(struct client_result){.error_message = "", .response = &none});
         } else if (q.request.api_key == WIRE_LIST_GROUPS) {
             respond_listing(&q);
         } else if (q.request.api_key == WIRE_DESCRIBE_GROUPS && a->statistics != NULL) {

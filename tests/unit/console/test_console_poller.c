@@ -854,6 +854,26 @@ static void test_idle_topics_are_not_derived_again(void **state)
     }
 }
 
+/* The health reads the policies in every 15th poll. */
+static void test_policies_keep_idle_topics_shared(void **state)
+{
+    (void)state;
+    struct run r;
+    *fake = (struct admin_client){
+        .statistics = report, .partitions = IDLE_PARTITIONS - 1, .isr_count = 2, .quorum = true};
+    memset(&reported, 0, sizeof reported);
+    reported.end_offset = 60;
+    begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
+    run_checked_polls(&r, 4);
+    const struct model *base = model_ref(r.model->base);
+    r.poll->scope.parts |= 1u << MODEL_POLICIES;
+    run_checked_polls(&r, 2);
+    assert_int_equal(r.model->parts[MODEL_POLICIES].state, MODEL_READ);
+    assert_ptr_equal(r.model->base, base);
+    model_unref(base);
+    end(&r);
+}
+
 static void test_timeouts_grow_with_the_cluster(void **state)
 {
     (void)state;
@@ -909,6 +929,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_unknown_partition_is_requested_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_members_are_read_when_they_change, setup, teardown),
         cmocka_unit_test_setup_teardown(test_idle_topics_are_not_derived_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_policies_keep_idle_topics_shared, setup, teardown),
         cmocka_unit_test_setup_teardown(test_timeouts_grow_with_the_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(test_standard_apis, setup, teardown),
     };
