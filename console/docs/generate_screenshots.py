@@ -1,4 +1,4 @@
-"""Renders every screen and the main dialogs of the console in colour, at each terminal size.
+"""Renders the main screens and dialogs of the console in colour, at each terminal size.
 
 The script starts the realistic cluster of the console's tests, tours the console in tmux, kills brokers and tours it again.
 It takes about five minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
@@ -16,6 +16,7 @@ import time
 from pathlib import Path
 
 from console.docs import terminal_svg
+from tests.support.cluster import wait_for
 from tests.support.mock_connect import SINK, SOURCE, MockConnect
 from tests.support.programs import BARNABAS
 from tests.support.realistic_cluster_fixture import GROUPS, HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
@@ -50,12 +51,14 @@ HEALTHY = [
     ('what-if', 'Escape', ':cluster what-if --broker 1,3', 'Enter'),
     ('truncate-preview', 'Escape', ':topic truncate ' + TOPICS[0], 'Enter'), ('features', 'Escape', ':cluster list-features', 'Enter'),
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
-    ('overview-notice', 'Escape', '1', 'Home', 'j'),
+    ('retention-preview', ':topic alter-config %s retention.ms=1m' % TOPICS[0], 'Enter'), ('links', 'Escape', ':links', 'Enter'),
+    ('backups', ':backups', 'Enter'), ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
 CONNECT = [('connectors', ':connectors', 'Enter'),
            ('connector', 'Enter'), ('connector-plugins', ':connector list-plugins', 'Enter'), ('overview-connector', '1')]
 BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
-PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24']
+PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38', 'connectors-80x24',
+             'menu-80x24']
 
 
 class Tour:
@@ -107,11 +110,15 @@ class Tour:
                 terminal.keys(key)
             time.sleep(0.4)  # Without a pause, Escape and the next key would form an escape sequence.
 
+    def await_previews(self):
+        wait_for('the previews are complete', lambda: all('\nWaiting for' not in terminal.screen() for terminal in self.terminals))
+
     def show(self, scenes):
         for scene, *keys in scenes:
             print(scene, flush=True)
             self.press(*keys)
             time.sleep(2)
+            self.await_previews()
             self.scenes.append(scene)
             for terminal, (name, columns, rows, _) in zip(self.terminals, TERMINALS):
                 svg = terminal_svg.render(terminal.styled_screen(), columns, rows)
@@ -138,7 +145,8 @@ def capture(tour):
     cluster.command('cluster', 'throttle', '200KB')
     tour.press('Escape', '8')
     tour.press(':broker drain 2', 'Enter', terminals=tour.terminals[:1])  # Only one console can run the drain.
-    time.sleep(3)
+    time.sleep(2)
+    tour.await_previews()
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)
     tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('healing', ':healing describe', 'Enter'),

@@ -28,6 +28,8 @@ struct cell {
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
     bool is_lower_bound;
+    bool
+        lists_keys; /* The text is ASCII, and has pairs of a key and its label, two spaces apart. */
     int64_t stale_ms; /* The age of an out-of-date value, or 0. */
     /* If positive, the cell is a meter of `number` out of this total, as wide as its column. */
     int64_t meter_total;

@@ -137,6 +137,18 @@ static const char *fit_cell(const struct frame *f, int c, struct cell *cell, cha
     return text_fit(drawn_text(cell, cells), cells, t->columns[c].align, out);
 }
 
+static void highlight_keys(struct screen *s, struct area area, const char *text)
+{
+    for (const char *key = text; key != NULL; key = strstr(key, "  ")) {
+        key += strspn(key, " ");
+        int at = (int)(key - text);
+        int cells = (int)strcspn(key, " ");
+        if (at + cells < area.columns) {
+            screen_restyle(s, area.row, area.column + at, cells, STYLE_KEY);
+        }
+    }
+}
+
 static void draw_row(const struct frame *f, int y, size_t index)
 {
     const struct table *t = f->table;
@@ -165,6 +177,9 @@ static void draw_row(const struct frame *f, int y, size_t index)
         enum style style = blank ? STYLE_NORMAL : t->stale && healthy ? STYLE_DIM : cell.style;
         screen_put(f->screen, y, x, selected ? style_selected(style) : style,
                    fit_cell(f, c, &cell, TEXT_BUFFER));
+        if (cell.lists_keys && !selected) {
+            highlight_keys(f->screen, (struct area){y, x, 1, t->widths[c]}, cell.text);
+        }
         x += t->widths[c] + t->gap_cells;
     }
 }

@@ -252,7 +252,8 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
         } else if (i == rows_at && action_is_running(a) && copy_progress_applies(a)) {
             panel_copies(p, a);
         }
-        if (p->brief && lines[i].one_line) {
+        /* The first of several addresses is enough to identify a cluster. */
+        if (lines[i].one_line && (p->brief || strchr(lines[i].text, ',') != NULL)) {
             text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
             panel_text(p, lines[i].label, fitted, lines[i].style);
         } else if (!lines[i].optional) {

@@ -188,9 +188,9 @@ static int draw_details(const struct view *v, const struct row *row, struct scre
     int used = row == NULL ? 0 : draw_lines(v, row, s, fitted_rows(body, rows, rows - rows / 3));
     used += draw_lines(v, NULL, s, bottom_rows(body, rows - used));
     if (v->ops->pane == PANE_BROKER_LIST && rows - used >= MIN_TABLE_ROWS) {
-        draw_preview(v, &VIEW_TARGET(VIEW_BROKERS), s, body, rows - used);
+        used += draw_preview(v, &VIEW_TARGET(VIEW_BROKERS), s, body, rows - used);
     }
-    return rows;
+    return used > 0 ? rows : 0;
 }
 
 /* `picked` is the replica under the cursor of the leader picker, or MODEL_NO_BROKER. */

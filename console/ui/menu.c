@@ -183,6 +183,21 @@ bool menu_key_applies(const struct ui *ui, enum input input)
                                          : input < INPUT_FIRST_OF_OBJECT;
 }
 
+const char *menu_key_hint(const struct ui *ui, const struct key_binding *key)
+{
+    const struct view *v = ui_view(ui);
+    struct entry e = find_key(v, key->input);
+    bool repeats_key = e.action != NULL ? e.input != key->input : key->input == INPUT_DESCRIBE;
+    if (repeats_key || !menu_key_applies(ui, key->input) ||
+        (key->input == INPUT_SORT && v->table.column_count < 2)) {
+        return NULL;
+    }
+    if (key->input == INPUT_FILTER && v->ops->object == OBJECT_RECORD_LIST) {
+        return "search";
+    }
+    return e.action != NULL ? text_or(e.action->hint, key->label) : key->label;
+}
+
 static bool is_shortcut(const struct entry *e, const char *filter)
 {
     return e->input != INPUT_NONE && filter[0] == keys_first(e->input) && filter[1] == '\0';

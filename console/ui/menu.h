@@ -14,3 +14,6 @@ int menu_draw(struct ui *ui, struct screen *s, int top, int row);
 bool menu_run_key(struct ui *ui, enum input input);
 /* Returns false if the key would only report that it does not apply, or is unavailable. */
 bool menu_key_applies(const struct ui *ui, enum input input);
+/* Returns the key's static label for the bottom line, or NULL if the key does not apply or only
+ * repeats another. */
+const char *menu_key_hint(const struct ui *ui, const struct key_binding *key);

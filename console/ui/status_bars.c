@@ -351,10 +351,11 @@ static int draw_key_hints(const struct ui *ui, struct screen *s, struct area are
     const struct key_binding *table = keys_table(&count);
     for (int position = first; position <= last; position++) {
         FOR_EACH(b, table, count) {
-            if (b->hint != position || !menu_key_applies(ui, b->input)) {
+            const char *label = b->hint == position ? menu_key_hint(ui, b) : NULL;
+            if (label == NULL) {
                 continue;
             }
-            struct hint h = {keys_name(b->keys[0], TEXT_BUFFER), b->label};
+            struct hint h = {keys_name(b->keys[0], TEXT_BUFFER), label};
             if (draw_hint(NULL, 0, at, h) > area.column + area.columns) {
                 return at;
             }

@@ -113,6 +113,10 @@ static struct page lay_out(int columns, int active, int count)
         }
         used += cells;
     }
+    /* The last page fills its line with earlier tabs. */
+    while (p.end == count && p.first > 0 && used + tab_cells(&tabs[p.first - 1]) <= columns) {
+        used += tab_cells(&tabs[--p.first]);
+    }
     return p;
 }
 
@@ -120,7 +124,7 @@ static struct page lay_out(int columns, int active, int count)
 static int draw_link(struct screen *s, int row, int at, const char *text, int tab)
 {
     screen_add_target(s, (struct area){row, at, 1, text_cells(text)}, TARGET_VIEW, tabs[tab].view);
-    return screen_put(s, row, at, STYLE_DIM, text);
+    return screen_put(s, row, at, STYLE_KEY, text);
 }
 
 void tab_bar_draw(const struct ui *ui, struct screen *s, int row)

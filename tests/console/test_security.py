@@ -141,7 +141,7 @@ class Users(Case):
     def test_dialog(self):
         terminal = self.terminal()
         for expected, *keys in (
-                ('Overview',), ('connected as User:admin', ':users', 'Enter'), ('never an argument', '+', 'erin hush', 'Enter'),
+                ('Overview',), ('as User:admin', ':users', 'Enter'), ('never an argument', '+', 'erin hush', 'Enter'),
                 ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
                 ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:users!$', ':', 'Up', 'Up', '!'),
                 ('erin +SHA-256, 512', 'C-c'), ('Press y, then type the name', '/erin', 'Enter', 'C-d'),

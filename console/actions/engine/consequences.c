@@ -8,7 +8,7 @@
 #include "console/model/security.h"
 #include "console/model/set_aside_report.h"
 
-enum { MAX_NAMED = 3, MAX_NAME_CELLS = 32 };
+enum { MAX_NAMED = 3, MAX_NAME_CELLS = 40 };
 
 /* What the survey must read besides the groups, the clients and the connectors. */
 struct survey_needs {

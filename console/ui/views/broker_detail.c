@@ -47,7 +47,8 @@ static void draw_statistics(const struct broker_status *status, struct screen *s
     char text[TEXT_MAX] = "";
     add_rate(text, "", status->bytes_per_s[TRAFFIC_IN], "in");
     add_rate(text, ", ", status->bytes_per_s[TRAFFIC_OUT], "out");
-    add_rate(text, "; replication ", status->bytes_per_s[TRAFFIC_REPLICATION_IN], "in");
+    add_rate(text, area.columns > 90 ? "; replication " : "; repl. ",
+             status->bytes_per_s[TRAFFIC_REPLICATION_IN], "in");
     add_rate(text, ", ", status->bytes_per_s[TRAFFIC_REPLICATION_OUT], "out");
     put_line(s, area, 0, "traffic", STYLE_NORMAL, text);
     put_line(s, area, 1, "latency", STYLE_DIM, latencies_text(NULL, text));

@@ -102,7 +102,7 @@ static const struct column columns[] = {
     {FIELD(broker, "broker"), 6, 0, TEXT_RIGHT, 0},
     {"address", 14, 0, TEXT_LEFT, 8, .value = address_value},
     {FIELD(broker, "state"), 9, 0, TEXT_LEFT, 0, state_value},
-    {FIELD(broker, "rack"), 4, 16, TEXT_LEFT, 1, style_rack},
+    {FIELD(broker, "rack"), 4, 16, TEXT_NAME, 1, style_rack},
     {FIELD(broker, "leaders"), 7, 0, TEXT_RIGHT, 0},
     {"skew", 5, 0, TEXT_RIGHT, 9, .value = skew_value},
     {FIELD(broker, "replicas"), 8, 0, TEXT_RIGHT, 1},

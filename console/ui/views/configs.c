@@ -22,7 +22,9 @@ static const char *readable(const char *name, const char *value, char buffer[TEX
 
 static void set_value(struct cell *c, const char *name, const char *value)
 {
-    cell_text(c, value[0] == '\0' ? "\"\"" : readable(name, value, TEXT_BUFFER));
+    cell_text(c, value[0] == '\0'                          ? "\"\""
+                 : config_value_number(value) == INT64_MAX ? "unlimited"
+                                                           : readable(name, value, TEXT_BUFFER));
 }
 
 static void value_value(const struct row *row, struct cell *c)
@@ -161,6 +163,7 @@ static const struct column logger_columns[] = {
 
 const struct view_ops view_loggers = {
     .name = "loggers",
+    .tab = VIEW_BROKERS,
     .rows = OBJECT_LOGGER,
     VIEW_COLUMNS(logger_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,

@@ -32,7 +32,7 @@ static const struct column columns[] = {
     {FIELD(connector, "state"), 7, 0, TEXT_LEFT, 0, style_state},
     {FIELD(connector, "running_tasks"), 5, 0, TEXT_RIGHT, 0, add_task_count},
     {FIELD(connector, "lag"), 5, 0, TEXT_RIGHT, 1},
-    {FIELD(connector, "topics"), 8, 30, TEXT_LEFT, 3},
+    {FIELD(connector, "topics"), 8, 30, TEXT_LEFT, 4},
     {FIELD(connector, "status.worker"), 8, 24, TEXT_LEFT, 5},
     {FIELD(connector, "cause"), 12, 50, TEXT_LEFT, 2},
 };

@@ -31,7 +31,7 @@ static void event_value(const struct row *row, struct cell *c)
 static const struct column columns[] = {
     {"time", 8, 0, TEXT_LEFT, 0, .value = time_value},
     {FIELD(event, "age_ms"), 4, 0, TEXT_RIGHT, 4},
-    {FIELD(event, "object"), 12, 60, TEXT_NAME, 0},
+    {FIELD(event, "object"), 12, 28, TEXT_NAME, 0},
     {FIELD(event, "description"), 10, 0, TEXT_LEFT, 0, event_value},
 };
 

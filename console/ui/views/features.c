@@ -29,6 +29,7 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_features = {
     .name = "features",
+    .tab = VIEW_CONFIGS,
     .rows = OBJECT_FEATURE,
     .fields = &feature_fields,
     VIEW_COLUMNS(columns),

@@ -2,6 +2,7 @@
 #include "console/model/healing.h"
 #include "console/model/meter.h"
 #include "console/term/column.h"
+#include "console/ui/views/short_names.h"
 #include "console/ui/views/view.h"
 
 DEFINE_ROW_TEST(is_blocked, struct model_goal, it->obstacle_count > 0)
@@ -64,9 +65,9 @@ static void head(const struct view *v, struct view_head *out)
     view_head_text(out, STYLE_NOTICE, marks);
 }
 
-static void describe_goal(const struct model_goal *g, struct view_head *out)
+static void describe_goal(const struct view *v, const struct model_goal *g, struct view_head *out)
 {
-    enum { MAX_OBSTACLES = 8, METER_CELLS = 10 };
+    enum { MAX_OBSTACLES = 8, METER_CELLS = 10, TOPIC_CELLS = 32 };
     struct model_cause cause = model_goal_cause(g);
     HEAD_LINE(out, STYLE_NORMAL, "%s: %s", healing_goal_name(g->trigger, g->broker).text,
               g->reason);
@@ -78,12 +79,15 @@ static void describe_goal(const struct model_goal *g, struct view_head *out)
     }
     int listed = MIN(g->move_count, VIEW_MAX_HEAD_LINES - 1 - out->count);
     FOR_EACH(move, g->moves, listed) {
-        HEAD_LINE(out, move->running ? STYLE_NORMAL : STYLE_DIM, "%-15s %10s  %s -> %s  %s-%d",
-                  move->running ? meter_with_percent(move->copied_bytes, move->size_bytes,
-                                                     METER_CELLS, TEXT_BUFFER)
-                                : "planned",
-                  TEXT_SIZE(move->size_bytes), move->original, move->target, move->topic,
-                  (int)move->partition);
+        HEAD_LINE(
+            out, move->running ? STYLE_NORMAL : STYLE_DIM, "%-15s %10s  %s -> %s  %s-%d",
+            move->running
+                ? meter_with_percent(move->copied_bytes, move->size_bytes, METER_CELLS, TEXT_BUFFER)
+                : "planned",
+            TEXT_SIZE(move->size_bytes), move->original, move->target,
+            v->is_on_screen ? short_names_topic(v->model, move->topic, TOPIC_CELLS, TEXT_BUFFER)
+                            : move->topic,
+            (int)move->partition);
     }
     if (g->moves_running + g->moves_waiting > listed) {
         HEAD_LINE(out, STYLE_DIM, "and %s more",
@@ -95,7 +99,7 @@ static void details(const struct view *v, const struct row *row, struct view_hea
 {
     const struct model_healing *h = model_healing_of(v->model);
     if (row != NULL) {
-        describe_goal(row->item, out);
+        describe_goal(v, row->item, out);
         return;
     }
     view_head_text(out, STYLE_NORMAL, h->decision_count > 0 ? "recent decisions" : NULL);

@@ -57,6 +57,7 @@ static void help_value(const struct row *row, struct cell *c)
         cell_text(c, ((const struct term *)row->item)->meaning);
     } else if (row->id.number >= IS_KEY_LIST) {
         cell_text(c, row->item);
+        c->lists_keys = true;
     } else if (row->id.number <= IS_SECTION) {
         cell_styled(c, STYLE_DIM, text_or(row->item, ""));
     } else {

@@ -105,6 +105,10 @@ static int draw_matrix(const struct view *v, struct screen *s, struct area area,
         BISECT(i, m->link_report_count, m->link_reports[i].node < selected->from) / height * height;
     int left = find_target(targets, selected) / width * width;
     screen_put(s, area.row, 0, STYLE_DIM, "from\\to");
+    if (targets->count > width || m->link_report_count > height) {
+        screen_put(s, area.row + height + 1, 0, STYLE_DIM,
+                   "more nodes: the matrix follows the selected link");
+    }
     for (int x = 0; x < MIN(width, targets->count - left); x++) {
         int64_t target = targets->items[left + x];
         draw_cell(s, area.row, x, STYLE_TITLE,

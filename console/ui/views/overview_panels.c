@@ -253,6 +253,8 @@ static void group_status(const struct row *row, struct cell *c)
     if (details != NULL) {
         *details = '\0';
         c->brief_bytes = 0;
+    } else if (starts_with(c->text, "no commit for")) {
+        c->brief_bytes = strlen("no commit");
     }
 }
 

@@ -20,7 +20,8 @@ void security_draw_lists(const struct view *v, struct screen *s, int row)
         at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
     }
     if (v->model->security.principal != NULL) {
-        text_add(note, "connected as %s", TEXT_SAFE(v->model->security.principal));
+        text_add(note, "%sas %s", screen_columns(s) > 90 ? "connected " : "",
+                 TEXT_SAFE(v->model->security.principal));
         screen_put(s, row, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
     }
 }

@@ -52,7 +52,7 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
     HEAD_LINE(h, STYLE_NORMAL, "%s item %s%s%s", set_aside_kind_name((int)item->kind), item->id,
               item->owner[0] != '\0' ? " of " : "", item->owner);
     HEAD_LINE(h, STYLE_NORMAL, "%s", item->reason);
-    HEAD_LINE(h, STYLE_DIM, "read it in a shell: barnabas set-aside consume %s", item->id);
+    HEAD_LINE(h, STYLE_NORMAL, "read it in a shell: barnabas set-aside consume %s", item->id);
     HEAD_LINE(h, STYLE_DIM, "%s/%s", item->log_dir, item->name);
 }
 

@@ -241,7 +241,7 @@ static const struct column diff_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = 
 
 #define REGISTRY_VIEW(title, columns, table, loader)                                               \
     .name = title, VIEW_COLUMNS(columns), .fields = &registry_##table##_fields, .load = loader,    \
-    .head = add_head, .source = SOURCE_REGISTRY
+    .head = add_head, .source = SOURCE_REGISTRY, .tab = VIEW_TOPICS
 
 const struct view_ops view_subjects = {
     REGISTRY_VIEW("schemas", subject_columns, subject, load_list), .rows = OBJECT_SUBJECT,

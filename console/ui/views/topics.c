@@ -83,7 +83,7 @@ static const struct column columns[] = {
     {FIELD(topic, "partitions"), 10, 0, TEXT_RIGHT, 0},
     {FIELD(topic, "replication_factor"), 8, 0, TEXT_RIGHT, 5},
     {FIELD(topic, "min_insync_replicas"), 7, 0, TEXT_RIGHT, 8},
-    {FIELD(topic, "size_bytes"), 9, 0, TEXT_RIGHT, 5},
+    {FIELD(topic, "size_bytes"), 9, 0, TEXT_RIGHT, 4},
     {FIELD(topic, "rate_milli"), 5, 0, TEXT_RIGHT, 2},
     {FIELD(topic, "traffic_in"), 12, 0, TEXT_RIGHT, 9},
     {FIELD(topic, "traffic_out"), 9, 0, TEXT_RIGHT, 10},

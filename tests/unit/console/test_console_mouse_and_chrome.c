@@ -69,7 +69,7 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
                 {"Changes", VIEW_CHANGES},
                 {"Security", VIEW_USERS},
                 {"Quotas", VIEW_QUOTAS},
-                {"<  B", VIEW_HEALING},
+                {"< 0", VIEW_CONFIGS},
                 {"< 8", VIEW_EVENTS},
                 {"1 Overview", VIEW_OVERVIEW}};
     ui_show(&ui, model);
