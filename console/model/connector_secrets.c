@@ -36,7 +36,8 @@ static bool names_secret(const char *name, size_t size, const char *value)
         "type", "enabled", "exception", "resumetoken", "pagetoken", "continuationtoken"};
     static const char *const last_words[] = {
         "pass",         "cookie",  "cookies",   "jsessionid", "saskey",     "subscriptionkey",
-        "functionskey", "authkey", "masterkey", "licensekey", "signingkey", "hmackey"};
+        "functionskey", "authkey", "masterkey", "licensekey", "signingkey", "hmackey",
+        "pw",           "psk"};
     char plain[SECRET_NAME_BYTES + 1] = "";
     for (size_t i = size - MIN(size, SECRET_NAME_BYTES), n = 0; i < size; i++) {
         if (isalnum((unsigned char)name[i])) {
@@ -80,7 +81,8 @@ static bool is_secret_parameter(const char *text, const char *name, const char *
 static const char *value_terminators(const char *name, char separator, const char *value)
 {
     const char *quote = *value == '"' ? "\"" : *value == '\'' ? "'" : *value == '{' ? "}" : NULL;
-    bool is_header = separator == ':' || strncasecmp(name, "cookie", strlen("cookie")) == 0;
+    bool is_header = separator == ':' || strncasecmp(name, "cookie", strlen("cookie")) == 0 ||
+                     strncasecmp(name, "authorization=", strlen("authorization=")) == 0;
     return quote != NULL ? quote : is_header ? ",\n" : "&; \n";
 }
 
@@ -88,17 +90,18 @@ static const char *value_terminators(const char *name, char separator, const cha
 static const char *assigned_secret(const char *text, const char *at, size_t *size)
 {
     const char *name = at;
-    while (name > text && strchr("\"' ", name[-1]) != NULL) {
+    while (name > text && strchr("\"' \t\\", name[-1]) != NULL) {
         name--;
     }
     while (name > text && (isalnum((unsigned char)name[-1]) || strchr("._-", name[-1]) != NULL)) {
         name--;
     }
-    const char *value = at + 1 + strspn(at + 1, " ");
+    const char *value = at + 1 + strspn(at + 1, " \t");
     /* A colon and a number are a port or a line number. */
     size_t digits = strspn(at + 1, "0123456789");
     bool is_port =
         *at == ':' && digits > 0 && digits <= 5 && strchr("/,;?) ", at[1 + digits]) != NULL;
+    value += starts_with(value, "\\\""); /* JSON inside a string is masked to the string's end. */
     const char *ends = value_terminators(name, *at, value);
     value += *value != '\0' && strchr("\"'{", *value) != NULL;
     if (is_port || !(names_secret(name, (size_t)(at - name), value) ||
@@ -117,11 +120,12 @@ static const char *embedded_secret(const char *text, size_t *size)
     const char *c = text, *end = NULL; /* The scan for '@' resumes at `c`, so it stays linear. */
     for (const char *at = text; (at = strpbrk(at, "=:$")) != NULL; at++) {
         const char *secret = NULL;
-        bool is_oracle = starts_with(at, ":thin:"); /* As in jdbc:oracle:thin:USER/SECRET@HOST. */
+        /* As in jdbc:oracle:thin:USER/SECRET@HOST. */
+        bool is_oracle = starts_with(at, ":thin:") || starts_with(at, ":oci:");
         if (*at == '$') {
             at += MAX(placeholders_size(at), 1) - 1;
         } else if (is_oracle || starts_with(at, "://")) {
-            const char *user = at + (is_oracle ? 6 : 3);
+            const char *user = at + (is_oracle ? 2 + strcspn(at + 1, ":") : 3);
             user += placeholders_size(user);
             const char *colon = user + strcspn(user, ":/@;? \n");
             end = end != NULL && end >= colon ? end : NULL;
@@ -174,8 +178,8 @@ static const char *find_token(const char *text, size_t *size)
     /* The first three begin a JWT, and the fourth a PEM file in base64. */
     static const char *const prefixes[] = {"eyJhbGci", "eyJ0eXAi", "eyJraWQi",    "LS0tLS1CRUdJTi",
                                            "AIza",     "ghp_",     "github_pat_", "glpat-",
-                                           "xoxb-",    "xoxp-",    "sk_live_"};
-    static const char *const schemes[] = {"Token ", "token ", "ApiKey ", "Splunk "};
+                                           "xoxb-",    "xoxp-",    "sk_live_",    "sk-proj-"};
+    static const char *const schemes[] = {"Token ", "token ", "ApiKey ", "Splunk ", "basic "};
     enum { MIN_TOKEN_BYTES = 24 }; /* This excludes Kafka's ids, which can have any prefix. */
     const char *previous = "";
     for (const char *at = text; (at = strpbrk(at, TOKEN_CHARACTERS)) != NULL; at += *size) {
