@@ -28,9 +28,10 @@ static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
             json_array_append_new(copied, json_pack("[iI]", p.index, (json_int_t)p.offset));
         }
     }
-    return json_pack("{sI sI sI so so ss}", "identity", (json_int_t)c->identity, "from",
+    return json_pack("{sI sI sI so so ss sb}", "identity", (json_int_t)c->identity, "from",
                      (json_int_t)q->from.value, "to", (json_int_t)q->to.value, "ranges", ranges,
-                     "copied", copied, "partitioner", partitioner_name(c->partitioner));
+                     "copied", copied, "partitioner", partitioner_name(c->partitioner), "undecided",
+                     c->is_undecided);
 }
 
 /* Writes the start of a new file's path, and deletes the oldest files of abandoned copies. */
@@ -92,6 +93,7 @@ static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
         return false;
     }
     c->identity = (uint32_t)identity;
+    c->is_undecided = json_is_true(json_object_get(document, "undecided"));
     q->from.value = first;
     q->to.value = second;
     c->ranges = mem_alloc(json_array_size(ranges) * sizeof *c->ranges);

@@ -17,6 +17,7 @@ struct copy_checkpoint {
     struct offset_range *ranges; /* One for each selected partition. */
     int range_count;
     enum partitioner partitioner;
+    bool is_undecided; /* No partitioner fitted, so no record with a key has been copied. */
     /* Records within `ranges` that have been copied. They arise when one partition of the
      * destination fails while the others succeed. */
     struct record_position *copied;

@@ -116,14 +116,54 @@ static void on_produced(void *ctx)
     s->changed(s->ctx);
 }
 
-static void produce(void *ctx)
+static void produce(struct record_session *s)
 {
-    struct record_session *s = ctx;
     s->producer =
         record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic, s->timeout_ms, NULL);
     ASSERT(s->producer != NULL);
     record_producer_set_partitioner(s->producer, choose_partitioner(s).partitioner);
     record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
+}
+
+/* Produces the confirmed record, or names the hash in its preview, once the keys are sampled. */
+static void use_sample(void *ctx)
+{
+    struct record_session *s = ctx;
+    struct view *v = ui_view(s->ui);
+    if (s->ui->outgoing != NULL) {
+        produce(s);
+    } else if (s->outgoing_keys != NULL && v->partitioner == NULL) {
+        v->partitioner = mem_alloc(sizeof *v->partitioner);
+        *v->partitioner = choose_partitioner(s);
+        record_session_request_redraw(s);
+    }
+}
+
+/* The sample of a preview is kept for the confirmed record, so that both use the same hash. */
+static void update_outgoing(struct record_session *s)
+{
+    struct view *v = ui_view(s->ui);
+    const struct message *m = s->ui->outgoing;
+    const char *topic = s->ui->outgoing_topic;
+    if (s->producer != NULL) {
+        return;
+    }
+    if (m == NULL && v->ops->object == OBJECT_DRAFT_RECORD) {
+        m = v->message;
+        topic = v->scope.topic;
+    }
+    bool needs_hash = m != NULL && m->partition == ANY_PARTITION && m->key.raw.size >= 0;
+    if (s->outgoing_keys != NULL &&
+        (!needs_hash || !str_equal(s->outgoing_keys->query.topic, topic))) {
+        RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
+    }
+    if (needs_hash && s->outgoing_keys == NULL) {
+        MEM_FREE_AND_NULL(v->partitioner);
+        s->outgoing_keys =
+            key_scan_new(s->redraw.loop, &s->target, topic, s->timeout_ms, use_sample, s);
+    } else if (!needs_hash || s->outgoing_keys->is_finished) {
+        use_sample(s);
+    }
 }
 
 void record_session_start(struct record_session *s, uv_loop_t *loop)
@@ -139,22 +179,14 @@ void record_session_update(struct record_session *s)
     key_session_update(s);
     schema_session_update(s);
     registry_session_update(s);
-    const struct message *m = s->ui->outgoing;
-    if (m == NULL || s->producer != NULL || s->outgoing_keys != NULL) {
-        return;
-    }
-    if (m->partition == ANY_PARTITION && m->key.raw.size >= 0) {
-        s->outgoing_keys = key_scan_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
-                                        s->timeout_ms, produce, s);
-    } else {
-        produce(s);
-    }
+    update_outgoing(s);
 }
 
 bool record_session_is_idle(const struct record_session *s)
 {
-    return s->producer == NULL && s->outgoing_keys == NULL && s->keys.scanner == NULL &&
-           s->schemas.decoder == NULL && registry_session_is_idle(s->registry) &&
+    return s->producer == NULL && (s->outgoing_keys == NULL || s->outgoing_keys->is_finished) &&
+           s->keys.scanner == NULL && s->schemas.decoder == NULL &&
+           registry_session_is_idle(s->registry) &&
            (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
@@ -167,7 +199,7 @@ void record_session_stop(struct record_session *s)
     if (s->producer != NULL) {
         fprintf(stderr, "barnabas: closed while producing. %s\n",
                 record_producer_describe(s->producer, TEXT_BUFFER));
-    } else if (s->outgoing_keys != NULL) {
+    } else if (s->outgoing_keys != NULL && s->ui->outgoing != NULL) {
         fprintf(stderr, "barnabas: closed before the record was produced\n");
     }
     key_scan_free(s->outgoing_keys);

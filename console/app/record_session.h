@@ -21,7 +21,7 @@ struct record_session {
     uv_timer_t redraw;
     struct record_list *list; /* A reference to the list that `scanner` fills, or NULL. */
     struct scanner *scanner;
-    struct key_scan *outgoing_keys; /* Precedes the producer if the record's key must be hashed. */
+    struct key_scan *outgoing_keys; /* For a previewed or confirmed record whose key is hashed. */
     struct record_producer *producer;
     struct key_session keys;
     struct schema_session schemas;

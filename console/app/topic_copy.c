@@ -143,6 +143,9 @@ static void on_record(void *ctx, const struct message *m)
     struct err_text error;
     if (m->projection.size > 0) {
         fail(c, "records are copied unchanged, so --jq must only filter them, as select(...) does");
+    } else if (c->checkpoint.is_undecided && m->key.raw.size >= 0) {
+        fail(c, TEXT_FORMAT("a record has a key, but %.400s; choose with --partitioner",
+                            c->choice.text));
     } else if (!destination_accepts(&c->destination, &outgoing, &error)) {
         err_wrap(&error, "%s-%d, offset %" PRId64, c->source.topic, (int)m->partition, m->offset);
         fail(c, error.text);
@@ -350,7 +353,8 @@ static bool open_destination(struct copy *c)
 static bool choose_partitioner(struct copy *c)
 {
     const struct record_options *r = &c->options->records;
-    if (r->resume != NULL && !r->keep_partitions) {
+    bool source_has_keys = false;
+    if (r->resume != NULL && !r->keep_partitions && !c->checkpoint.is_undecided) {
         const char *name = partitioner_name(c->checkpoint.partitioner);
         if (r->partitioner != NULL && c->choice.partitioner != c->checkpoint.partitioner) {
             return fail(
@@ -363,14 +367,17 @@ static bool choose_partitioner(struct copy *c)
         struct key_scan *to = destination_scan_keys(&c->session, &c->to_options, c->to.topic);
         struct key_scan *from = destination_scan_keys(&c->session, c->options, c->source.topic);
         c->choice = partitioner_choose(&to->sample, &from->sample);
+        source_has_keys = from->sample.key_count > 0;
         key_scan_free(to);
         key_scan_free(from);
     }
-    if (c->choice.verdict == PARTITIONER_CONTRADICTED) {
+    c->checkpoint.is_undecided = c->choice.verdict == PARTITIONER_CONTRADICTED;
+    if (!c->checkpoint.is_undecided) {
+        destination_print_partitioner(c->options, &c->choice);
+    } else if (source_has_keys) { /* Otherwise on_record() stops at the first key. */
         return fail(c, TEXT_FORMAT("%.400s; choose with --partitioner or --keep-partitions",
                                    c->choice.text));
     }
-    destination_print_partitioner(c->options, &c->choice);
     c->checkpoint.partitioner = c->choice.partitioner;
     record_producer_set_partitioner(c->producer, c->choice.partitioner);
     return !has_failed(c);
@@ -474,8 +481,9 @@ static void print_json(const struct copy *c, const struct produce_result *r, boo
                   (json_int_t)r->produced, "unknown", (json_int_t)r->unknown, "aborted",
                   (json_int_t)c->report.counts.aborted, "expired",
                   (json_int_t)c->destination.expired, "partitioner",
-                  json_text_encode(
-                      c->choice.text[0] == '\0' ? NULL : partitioner_name(c->choice.partitioner)),
+                  json_text_encode(c->choice.text[0] == '\0' || c->checkpoint.is_undecided
+                                       ? NULL
+                                       : partitioner_name(c->choice.partitioner)),
                   "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
                   json_text_encode(has_failed(c) ? c->error.text : NULL));
     json_text_print(object, stdout);

@@ -6,6 +6,7 @@
 
 enum {
     FIT_PERCENT = 90,        /* Tolerates a few records that were produced by hand. */
+    MIN_KEYS = 5,            /* Fewer keys may all be test records, or fit a hash by chance. */
     MIN_KEYS_FOR_GROWTH = 20 /* Fewer keys could fit some earlier partition count by chance. */
 };
 
@@ -147,6 +148,7 @@ struct partitioner_choice partitioner_choose(const struct partitioner_sample *de
         fitting != 0 ? (enum partitioner)__builtin_ctz(fitting) : find_most_used(destination);
     struct partitioner_choice c = {.partitioner = hash};
     bool is_decided = is_unambiguous(fitting, destination->partition_count);
+    bool is_disputed = false;
     if (destination->key_count == 0) {
         bool has_placed_keys =
             source != NULL && (source->key_count > 0 || source->problem[0] != '\0');
@@ -155,14 +157,21 @@ struct partitioner_choice partitioner_choose(const struct partitioner_sample *de
             is_decided = shared != 0;
         }
         is_decided = (is_decided || !has_placed_keys) && destination->problem[0] == '\0';
+    } else if (destination->key_count < MIN_KEYS && destination->partition_count > 1) {
+        bool source_has_hash = source != NULL && source->key_count >= MIN_KEYS &&
+                               source->partition_count > 1 && find_fitting(source) != 0;
+        is_disputed = source_has_hash && shared == 0;
+        is_decided = is_decided && (source_has_hash || hash == PARTITIONER_MURMUR2);
     }
-    c.verdict = own == 0     ? PARTITIONER_CONTRADICTED
-                : is_decided ? PARTITIONER_DECIDED
-                             : PARTITIONER_GUESSED;
+    c.verdict = own == 0 || is_disputed ? PARTITIONER_CONTRADICTED
+                : is_decided            ? PARTITIONER_DECIDED
+                                        : PARTITIONER_GUESSED;
     text_add(c.text, "%s %s (%s)", prefixes[c.verdict], names[c.partitioner],
              descriptions[c.partitioner]);
     describe_sample(destination, hash, c.text);
-    if (source != NULL && source->partition_count != 1 && __builtin_popcount(own) > 1) {
+    if (is_disputed) {
+        describe_sample(source, find_most_used(source), c.text);
+    } else if (source != NULL && source->partition_count != 1 && __builtin_popcount(own) > 1) {
         describe_sample(source, hash, c.text);
     }
     return c;

@@ -31,7 +31,8 @@ struct partitioner_sample {
 enum partitioner_verdict {
     PARTITIONER_DECIDED,
     PARTITIONER_GUESSED, /* The keys are too few or unreadable, or only the source's fit no hash. */
-    PARTITIONER_CONTRADICTED /* The destination's keys fit no single hash. */
+    /* The destination's keys fit no single hash, or are too few to overrule the source's. */
+    PARTITIONER_CONTRADICTED
 };
 
 struct partitioner_choice {

@@ -98,7 +98,8 @@ class Copy(RecordsTest):
         self.assertIn('fnv1a fits 100 of 100 recent keys of ' + self.to, self.stderr)
         self.copy()
         self.barnabas('topic', 'produce', self.to, '--key-separator', ':', *('%d-user:v' % i for i in range(10)))
-        self.screens(*(step for i in range(3) for step in (':produce %s key=%d-user v' % (self.to, i), 'y')))
+        shown = self.screens(*(step for i in range(3) for step in (':produce %s key=%d-user v' % (self.to, i), 'y')))
+        self.assertIn('fnv1a hash', shown[0])
         self.assert_no_key_is_split(213)
         self.assertEqual(self.barnabas('change', 'list').count('Produce records'), 5)
         self.copy('--partitioner', 'md5', status=2)
@@ -107,6 +108,30 @@ class Copy(RecordsTest):
         self.assertRegex(self.stderr, 'nothing was copied: .*several partitioners.*--partitioner')
         self.barnabas('topic', 'produce', self.to, '--key', 'k', 'v')
         self.assertIn('warning: the producers use several', self.stderr)
+
+    def test_one_test_record_does_not_decide(self):
+        self.create(6)
+        self.destination(6)
+        self.write_keys(self.topic)
+        self.barnabas('topic', 'produce', self.to + '-0', '--key', 'hand', 'v')  # By chance, fnv1a-masked agrees.
+        self.copy(status=1)
+        self.assertRegex(self.stderr, 'fits 1 of 1 .*crc32 fits 100 of 100')
+        self.barnabas('topic', 'produce', self.to, '--key', 'k', 'v')
+        self.assertIn('is a guess', self.stderr)
+
+    def test_only_keys_need_a_partitioner(self):
+        self.create()
+        self.destination(5)
+        self.write_keys(self.to)
+        self.write_keys(self.to, 'fnv1a')
+        self.produce('--key', 'older than the sample', 'v')
+        self.servers.kcat('-P', '-t', self.topic, data=b'v\n' * 100)
+        self.copy('--from', '1')
+        result = json.loads(self.copy('--format', 'json', status=1))
+        self.assertIn('a record has a key', result['error'])
+        self.copy('--continue', result['checkpoint'], status=1)
+        self.copy('--continue', result['checkpoint'], '--partitioner', 'fnv1a-masked')
+        self.assertEqual(len(self.read(self.to)), 401)
 
     def test_invalid_json_produces_nothing(self):
         self.create()

@@ -4,6 +4,7 @@
 
 #include "common/base/utf8.h"
 #include "console/model/time_format.h"
+#include "console/records/partitioner.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 
@@ -125,6 +126,11 @@ static void draft_head(const struct view *v, struct view_head *h)
                    "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
     if (m->partition != ANY_PARTITION) {
         HEAD_LINE(h, STYLE_NORMAL, "to %s-%d", v->scope.topic, (int)m->partition);
+    } else if (v->partitioner != NULL) {
+        bool is_guess = v->partitioner->verdict != PARTITIONER_DECIDED;
+        HEAD_LINE(h, is_guess ? STYLE_WARNING : STYLE_NORMAL, "to %s, by the key's %s hash%s",
+                  v->scope.topic, partitioner_name(v->partitioner->partitioner),
+                  is_guess ? "; its producers may use another" : "");
     } else {
         HEAD_LINE(h, STYLE_NORMAL, "to %s, in %s", v->scope.topic,
                   m->key.raw.size < 0

@@ -127,6 +127,7 @@ void view_free(struct view *v)
     mem_free(v->history);
     record_list_unref(v->records);
     mem_free(v->message);
+    mem_free(v->partitioner);
     bytes_free(&v->schema.text);
     arena_free(&v->scope_arena);
     mem_free(v);

@@ -161,6 +161,8 @@ struct view {
     /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
     struct record_list *records;
     struct message *message; /* The record that a view of one record shows and owns. */
+    /* The hash for the key of VIEW_DRAFT, or NULL. record_session.h sets it; the view owns it. */
+    struct partitioner_choice *partitioner;
     /* For VIEW_SCHEMA. schema_session.h appends the text of one part after the other. */
     struct {
         bool is_requested;
