@@ -10,6 +10,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_executor.h"
+#include "console/actions/journal/journal.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/intent.h"
@@ -304,7 +305,7 @@ static void on_poll_end(void *ctx, const char *why)
  * because a client may create a deleted topic again. */
 static void report_remaining_drift(struct action *a)
 {
-    if (a->plan.is_drift && a->state == ACTION_OUTCOME && a->result == ACTION_DONE &&
+    if (a->plan.is_declared && a->state == ACTION_OUTCOME && a->result == ACTION_DONE &&
         !a->verified) {
         a->result = a->observed[0] != '\0' ? ACTION_PARTIAL : ACTION_UNKNOWN;
         text_format(a->headline,
@@ -324,7 +325,7 @@ static int status_of(const struct runner *p)
         a->replanned) {
         return RUN_ACTION_FAILED;
     }
-    if (p->options->dry_run && a->plan.is_drift) {
+    if (p->options->dry_run && a->plan.is_declared && a->plan.possible) {
         return RUN_ACTION_DRIFT;
     }
     if (p->options->dry_run || a->plan.already_applied) {
@@ -424,6 +425,9 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
         print_progress_end(&p.progress);
         report_remaining_drift(p.action);
         status = status_of(&p);
+        if (status == RUN_ACTION_DONE && !o->dry_run && p.action->plan.is_declared) {
+            journal_supersede(run->journal, p.action);
+        }
     }
     run->refused = !p.planned || p.start_error.text[0] != '\0';
     if (!p.planned && p.start_error.text[0] == '\0') {

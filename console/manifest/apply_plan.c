@@ -107,6 +107,9 @@ static const char *explain_sparing(struct planner *pl, const char *topic)
 {
     const struct model_setting *policy =
         model_find_setting(&require_topic(pl, topic)->settings, "cleanup.policy");
+    if (manifest_nearly_excludes(pl->wanted, topic)) {
+        return "`exclude` matches it if .* means any text; write * for that, or [.]* for a dot";
+    }
     return service_topics_explain(topic, policy == NULL || str_equal(policy->value, "compact"),
                                   pl->queried->evidence);
 }
@@ -593,20 +596,21 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
         text_add(plan->notice, "Cannot apply %s", TEXT_SAFE(pl.error));
         return true;
     }
+    plan->is_declared = !spec->undo;
     if (plan->row_count == 0) {
         plan->already_applied = true;
         text_add(plan->notice, "%s",
                  spec->undo ? "" : "Nothing to do: the cluster matches the file.");
     } else {
         plan->possible = true;
-        plan->is_drift = !spec->undo;
         plan->batch_rows = BATCH_ROWS;
         review_plan(&pl, first_acl);
         policy_preview_show(plan, &pl.queried->policies);
     }
     plan_unwanted(&pl, APPLY_SPARE);
     if (plan->row_count > plan->change_count) {
-        PLAN_NOTE(plan, "To delete a spared topic, list it with `state: absent`.");
+        PLAN_NOTE(plan, "Pruning spares %s. To delete one, list it with `state: absent`.",
+                  format_count(&pl, plan->row_count - plan->change_count, "topic"));
     }
     if (s->prune_prefix != NULL) {
         action_warn_hidden_topics(plan, m);

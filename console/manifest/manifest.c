@@ -85,6 +85,8 @@ static void read_topic(struct yaml_reader *r, const yaml_node_t *node, struct ma
     t->is_absent = str_equal(yaml_reader_text(r, state, NULL), "absent");
     if (t->is_absent && m.count > 2) {
         yaml_reader_fail(r, state.line, "an absent topic has only a name; remove its other keys");
+    } else if (t->is_absent && strpbrk(t->name, "*?[, ") != NULL) {
+        yaml_reader_fail(r, state.line, "an absent topic needs its exact name; list each topic");
     } else if (!t->is_absent && !str_equal(yaml_reader_text(r, state, "present"), "present")) {
         yaml_reader_fail(r, state.line, "state: expected present or absent");
     }
@@ -325,6 +327,20 @@ const struct manifest_exclusion *manifest_find_exclusion(const struct manifest *
 {
     return ARRAY_FIND(x, m->exclusions, m->exclusion_count,
                       x->section == section && fnmatch(x->pattern, name, 0) == 0);
+}
+
+bool manifest_nearly_excludes(const struct manifest *m, const char *topic)
+{
+    FOR_EACH(x, m->exclusions, m->exclusion_count) {
+        char *pattern = TEXT_FORMAT("%s", x->pattern);
+        for (char *dot = pattern; (dot = strstr(dot, ".*")) != NULL;) {
+            *dot = '*';
+        }
+        if (x->section == MANIFEST_TOPICS && fnmatch(pattern, topic, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct manifest_topic *manifest_find_topic(const struct manifest *m, const char *name)

@@ -77,3 +77,5 @@ const char *manifest_entry_subject(const struct security_entry *e);
 /* Returns true for a list of throttled replicas and for a confirmation of the clock. Each belongs
  * to one event in one cluster, so it is neither exported nor pruned. */
 bool manifest_ignores_config(const struct model_setting *s);
+/* Returns true if a pattern would exclude `topic` with ".*" read as in a regular expression. */
+bool manifest_nearly_excludes(const struct manifest *m, const char *topic);

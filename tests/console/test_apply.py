@@ -156,6 +156,7 @@ class Files(Case):
                 ('exclude: {groups: [a]}', ':1: unknown key groups'),
                 ('topics:\n- {name: a, state: gone}', ':2: state: expected'),
                 ('topics:\n- {name: a, state: absent, partitions: 1}', ':2: an absent topic has only a name'),
+                ('topics:\n- {name: "a*", state: absent}', ':2: an absent topic needs its exact name'),
                 ('&a {<<: *a }', ':1: merge keys are nested'),
                 (bomb, 'once its aliases are expanded'),
                 ('[' * 100000, '16 levels'),

@@ -122,7 +122,11 @@ def test_a_second_run_takes_over_a_throttled_copy(nodes):
         first.send_signal(signal.SIGINT)
         first.communicate()
     assert first.returncode == 3
+    interrupted = nodes.run('change', 'describe', 'last')['id']
+    nodes.apply({'topics': []}, '--dry-run')
+    assert nodes.run('change', 'describe', interrupted)['status'] == 'interrupted'
     assert steps(nodes.apply(new, '--throttle', '1GB')) == ['move slow', 'config slow ' + MIN_ISR]
+    assert nodes.run('change', 'describe', interrupted)['status'] == 'superseded'
     nodes.wait_in_sync('slow', 1, replicas=2)
     assert '"0:' not in json.dumps(nodes.run('topic', 'describe-config', 'slow'))
 
@@ -146,6 +150,7 @@ def test_defaults(nodes):
     assert steps(pruned) == ['default log.retention.ms']
     nodes.run('change', 'undo', 'last', *CONFIRM)
     assert nodes.run('cluster', 'export')['defaults'] == old
+    assert '--confirm' in json.dumps(nodes.apply({'defaults': {'log.cleaner.delete.retention.ms': 1}}, status=1))
 
 
 def test_retention_deletes_the_previewed_records(nodes):
@@ -163,6 +168,8 @@ def test_pruning(nodes):
     nodes.ask_coordinator('billing', lambda c: not any(c.commit_offsets('billing', 'p.read', {0: 18}).values()))
     file = {'prefix': 'p.', 'topics': [], 'exclude': {'topics': ['*.tmp?']}}
     assert set(spared(nodes.apply(file, '--prune', '--dry-run', status=4))) == services
+    for pattern, also in ('p.id.*', {'p.idle'}), ('.*le', {'p.idle'}), ('p.id[.]*', set()):
+        assert set(spared(nodes.apply({**file, 'exclude': {'topics': [pattern]}}, '--prune', '--dry-run', status=4))) == services | also
     # The protocol type is that of SchemaRegistryCoordinator in Confluent Schema Registry (commit 1d62a3aa).
     nodes.ask_coordinator('any', lambda c: not c.call('JoinGroup', 2, GroupId='any', SessionTimeoutMs=900000, RebalanceTimeoutMs=900000,
                                                       ProtocolType='sr', Protocols=[dict(Name='v0', Metadata=b'')])['ErrorCode'])

@@ -238,7 +238,7 @@ struct action_plan {
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
     bool expects_refusal; /* It is sent only for the server's reasons, so a dry run fails. */
-    bool is_drift;        /* The cluster differs from a declared state, which a dry run reports. */
+    bool is_declared; /* Its goal is a declared state, from which a dry run reports any drift. */
     /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
     const char *irreversible;
     bool shortens_retention; /* Data that it deletes does not return with an undo. */

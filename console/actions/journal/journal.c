@@ -683,6 +683,22 @@ struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const
                        is_unfinished_procedure);
 }
 
+static bool is_unfinished_run(const struct journal_entry *r, const struct journal_entry *wanted)
+{
+    return is_unfinished(r, NULL) && str_equal(r->title, wanted->title) &&
+           (wanted->id[0] == '\0' || strcmp(r->id, wanted->id) < 0);
+}
+
+void journal_supersede(struct journal *l, const struct action *a)
+{
+    struct journal_entry wanted = {.cluster_id = a->cluster_id, .title = a->plan.title};
+    for (struct journal_entry *r; (r = find_newest(l, &wanted, is_unfinished_run)) != NULL;) {
+        end_earlier(l, a, r->id, "superseded", NULL);
+        memcpy(wanted.id, r->id, sizeof wanted.id); /* The loop ends even if the write failed. */
+        journal_entry_free(r);
+    }
+}
+
 bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
                            int32_t broker, char id[ACTION_ENTRY_ID_BYTES])
 {

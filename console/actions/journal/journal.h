@@ -33,6 +33,8 @@ void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_response *response);
 /* Records the action's final status in the journal if it has finished or needed no changes. */
 void journal_write_outcome(struct journal *l, const struct action *a);
+/* Ends the interrupted entries with the cluster and title of `a`, which has reached their goal. */
+void journal_supersede(struct journal *l, const struct action *a);
 
 /* A change that has no plan, and so cannot be undone. No text may contain record contents. */
 struct journal_change {

@@ -152,7 +152,7 @@ bool alter_configs_changes_retention(const struct model_setting *now, const char
     if (strcmp(key, "cleanup.policy") == 0) {
         return !config_value_is_equivalent(now->value, value);
     }
-    key = str_equal(key, "delete.retention.ms") ? "retention.ms" : key;
+    key = ends_with(key, "delete.retention.ms") ? "retention.ms" : key;
     return record_loss_classify(key, now->value, value) != RETENTION_SETTINGS;
 }
 
