@@ -114,14 +114,19 @@ static const char *assigned_secret(const char *text, const char *at, size_t *siz
     return value;
 }
 
+/* As in jdbc:oracle:thin:USER/SECRET@HOST. */
+static bool starts_oracle_login(const char *text)
+{
+    return starts_with(text, ":thin:") || starts_with(text, ":oci:");
+}
+
 /* Finds the password in a URL, or the value after a secret's name. */
 static const char *embedded_secret(const char *text, size_t *size)
 {
     const char *c = text, *end = NULL; /* The scan for '@' resumes at `c`, so it stays linear. */
     for (const char *at = text; (at = strpbrk(at, "=:$")) != NULL; at++) {
         const char *secret = NULL;
-        /* As in jdbc:oracle:thin:USER/SECRET@HOST. */
-        bool is_oracle = starts_with(at, ":thin:") || starts_with(at, ":oci:");
+        bool is_oracle = starts_oracle_login(at);
         if (*at == '$') {
             at += MAX(placeholders_size(at), 1) - 1;
         } else if (is_oracle || starts_with(at, "://")) {

@@ -132,6 +132,25 @@ static bool is_unambiguous(unsigned fitting, int32_t partition_count)
             fitting == (1u << PARTITIONER_FNV1A | 1u << PARTITIONER_FNV1A_MASKED));
 }
 
+static bool reveals_hash(const struct partitioner_sample *s)
+{
+    return s != NULL && s->key_count >= MIN_KEYS && s->partition_count > 1 && find_fitting(s) != 0;
+}
+
+static bool is_decided(enum partitioner p, unsigned fitting,
+                       const struct partitioner_sample *destination,
+                       const struct partitioner_sample *source)
+{
+    bool is_clear = is_unambiguous(fitting, destination->partition_count);
+    if (destination->key_count > 0) {
+        return is_clear && (destination->key_count >= MIN_KEYS || reveals_hash(source) ||
+                            p == PARTITIONER_MURMUR2);
+    }
+    bool has_placed_keys = source != NULL && (source->key_count > 0 || source->problem[0] != '\0');
+    return destination->problem[0] == '\0' &&
+           (!has_placed_keys || (p == PARTITIONER_KEEP ? find_fitting(source) != 0 : is_clear));
+}
+
 struct partitioner_choice partitioner_choose(const struct partitioner_sample *destination,
                                              const struct partitioner_sample *source)
 {
@@ -147,25 +166,14 @@ struct partitioner_choice partitioner_choose(const struct partitioner_sample *de
     enum partitioner hash =
         fitting != 0 ? (enum partitioner)__builtin_ctz(fitting) : find_most_used(destination);
     struct partitioner_choice c = {.partitioner = hash};
-    bool is_decided = is_unambiguous(fitting, destination->partition_count);
-    bool is_disputed = false;
-    if (destination->key_count == 0) {
-        bool has_placed_keys =
-            source != NULL && (source->key_count > 0 || source->problem[0] != '\0');
-        if (source != NULL && source->partition_count == destination->partition_count) {
-            c.partitioner = PARTITIONER_KEEP;
-            is_decided = shared != 0;
-        }
-        is_decided = (is_decided || !has_placed_keys) && destination->problem[0] == '\0';
-    } else if (destination->key_count < MIN_KEYS && destination->partition_count > 1) {
-        bool source_has_hash = source != NULL && source->key_count >= MIN_KEYS &&
-                               source->partition_count > 1 && find_fitting(source) != 0;
-        is_disputed = source_has_hash && shared == 0;
-        is_decided = is_decided && (source_has_hash || hash == PARTITIONER_MURMUR2);
+    if (destination->key_count == 0 && source != NULL &&
+        source->partition_count == destination->partition_count) {
+        c.partitioner = PARTITIONER_KEEP;
     }
-    c.verdict = own == 0 || is_disputed ? PARTITIONER_CONTRADICTED
-                : is_decided            ? PARTITIONER_DECIDED
-                                        : PARTITIONER_GUESSED;
+    bool is_disputed = shared == 0 && destination->key_count < MIN_KEYS && reveals_hash(source);
+    c.verdict = own == 0 || is_disputed                                   ? PARTITIONER_CONTRADICTED
+                : is_decided(c.partitioner, fitting, destination, source) ? PARTITIONER_DECIDED
+                                                                          : PARTITIONER_GUESSED;
     text_add(c.text, "%s %s (%s)", prefixes[c.verdict], names[c.partitioner],
              descriptions[c.partitioner]);
     describe_sample(destination, hash, c.text);
