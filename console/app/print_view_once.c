@@ -25,7 +25,6 @@
 #include "console/model/time_format.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/command_target.h"
-#include "console/ui/views/security.h"
 
 struct once {
     const struct options *options;
@@ -416,14 +415,11 @@ static int load_last_snapshot(const struct options *options, const struct model 
 }
 
 /* An empty list must not pass for "none exist" when the list could not be read. */
-static int security_status(const struct model *m, const struct view_target *target)
+static int find_exit_status(const struct model *m, const struct view_target *target)
 {
     struct view *v = view_new(target);
     view_show(v, m);
-    const struct acl_explanation *explanation = security_view_explanation(v);
-    int status = m->parts[v->ops->rows_from].state != MODEL_READ
-                     ? 3
-                     : explanation != NULL && !explanation->allowed;
+    int status = v->ops->exit_status(v);
     view_free(v);
     return status;
 }
@@ -463,7 +459,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
     if (g != NULL && ops->group_offset == NULL && g->members_state != MODEL_READ) {
         return 3;
     }
-    return security_is_view(target->id) ? security_status(m, target) : 0;
+    return ops->exit_status != NULL ? find_exit_status(m, target) : 0;
 }
 
 struct context_poll {

@@ -9,7 +9,6 @@
 #include "console/term/row_selection.h"
 #include "console/ui/menu.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/security.h"
 #include "console/ui/views/short_names.h"
 
 static enum model_health displayed_health(const struct ui *ui)
@@ -435,13 +434,13 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
         return;
     }
-    if (security_is_view(v->id)) {
-        security_draw_lists(v, s, top++);
+    if (v->ops->draw_lists != NULL) {
+        v->ops->draw_lists(v, s, top++);
     }
     /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
      * group, a topic's name may fill a line. */
     int most = v->ops->source == SOURCE_RECORDS || v->ops->source == SOURCE_REGISTRY ||
-                       security_is_view(v->id)
+                       v->ops->draw_lists != NULL
                    ? bottom
                : v->ops->object == OBJECT_GROUP ? 7
                                                 : 2;

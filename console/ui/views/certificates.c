@@ -1,6 +1,6 @@
 /* The certificates view: when the TLS certificates of the brokers and of the console expire. */
 #include "console/term/column.h"
-#include "console/ui/views/view.h"
+#include "console/ui/views/security.h"
 
 static void holder_value(const struct row *row, struct cell *c)
 {
@@ -46,7 +46,7 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_certificates = {
     .name = "certificates",
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .fields = &certificate_fields,
     VIEW_COLUMNS(columns),
     /* Polling the log directories connects to every broker. */

@@ -5,21 +5,20 @@
 #include "console/model/connect.h"
 #include "console/model/transactions.h"
 #include "console/term/row_selection.h"
-#include "console/ui/views/security.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
     return starts_with(c->synopsis + (c->synopsis[0] == '['), name);
 }
 
-static bool parse_security_filter(struct command_target *out, const struct command *c,
-                                  const char *const words[], int count, struct err_text *text)
+static bool parse_filter(struct command_target *out, const struct command *c,
+                         const char *const words[], int count, struct err_text *text)
 {
     char *noun = TEXT_FORMAT("%.*s", (int)strcspn(c->name, " "), c->name);
     const char *line[COMMANDS_MAX_WORDS + 2] = {noun, command_verb(c, noun)};
     memcpy(line + 2, words, (size_t)count * sizeof *words);
     out->view.command = out->line;
-    return security_view_command(line, count + 2, out->line, text);
+    return c->view->join_command(line, count + 2, out->line, text);
 }
 
 bool command_target_parse(struct command_target *out, const struct command *c,
@@ -30,8 +29,8 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     if (count == 0) {
         return true;
     }
-    if (security_is_view(to->id)) {
-        return parse_security_filter(out, c, words, count, text);
+    if (c->view->join_command != NULL) {
+        return parse_filter(out, c, words, count, text);
     }
     to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
     if (starts_with_placeholder(c, "SUBJECT FILE")) {

@@ -2,9 +2,13 @@
 
 #include "console/term/column.h"
 
-bool security_is_view(enum view_id id)
+int security_exit_status(const struct view *v)
 {
-    return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;
+    const struct acl_explanation *explanation = security_view_explanation(v);
+    if (v->model->parts[v->ops->rows_from].state != MODEL_READ) {
+        return 3;
+    }
+    return explanation != NULL && !explanation->allowed;
 }
 
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
@@ -323,7 +327,7 @@ static void unavailable_line(const struct view *v, struct view_head *h)
 const struct view_ops view_users = {
     .name = "users",
     .rows = OBJECT_USER,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .pane = PANE_ACCESS,
     .fields = &user_fields,
     VIEW_COLUMNS(user_columns),
@@ -337,7 +341,7 @@ const struct view_ops view_users = {
 const struct view_ops view_acls = {
     .name = "acls",
     .rows = OBJECT_ACL,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .pane = PANE_ACCESS,
     .fields = &rule_fields,
     .columns = acl_columns,
@@ -351,7 +355,7 @@ const struct view_ops view_acls = {
 const struct view_ops view_quotas = {
     .name = "quotas",
     .rows = OBJECT_QUOTA,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .fields = &quota_fields,
     VIEW_COLUMNS(quota_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUOTAS,
@@ -363,7 +367,7 @@ const struct view_ops view_quotas = {
 const struct view_ops view_policies = {
     .name = "policies",
     .rows = OBJECT_POLICY,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .fields = &policy_fields,
     VIEW_COLUMNS(policy_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_POLICIES | 1u << MODEL_LOG_DIRS,
@@ -376,7 +380,7 @@ const struct view_ops view_policies = {
 const struct view_ops view_explain = {
     .name = "explain",
     .rows = OBJECT_ACL,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .fields = &rule_fields,
     VIEW_COLUMNS(acl_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,

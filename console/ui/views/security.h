@@ -5,7 +5,13 @@
 #include "console/model/security_syntax.h"
 #include "console/ui/views/view.h"
 
-bool security_is_view(enum view_id id);
+/* The members of view_ops that all views of the tab share. */
+#define SECURITY_VIEW                                                                              \
+    .tab = VIEW_USERS, .draw_lists = security_draw_lists, .join_command = security_view_command,   \
+    .exit_status = security_exit_status
+
+/* Returns 3 if the list could not be read, 1 if the explained request is denied, and else 0. */
+int security_exit_status(const struct view *v);
 /* Validates a listing or explain command and joins it into `line`, for view_target.command. Returns
  * false and sets `text` if it is invalid. */
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],

@@ -1,6 +1,6 @@
 /* The tokens view: the delegation tokens that the console's user may see. */
 #include "console/term/column.h"
-#include "console/ui/views/view.h"
+#include "console/ui/views/security.h"
 
 static void renewers_value(const struct row *row, struct cell *c)
 {
@@ -45,7 +45,7 @@ static void header_line(const struct view *v, struct view_head *h)
 const struct view_ops view_tokens = {
     .name = "tokens",
     .rows = OBJECT_TOKEN,
-    .tab = VIEW_USERS,
+    SECURITY_VIEW,
     .fields = &token_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_TOKENS,

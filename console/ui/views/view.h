@@ -269,6 +269,13 @@ struct view_ops {
     /* Fills `out` if the row shows a value that can be edited. May be NULL. */
     void (*find_assignment)(const struct view *v, const struct row *row,
                             struct view_assignment *out);
+    /* Draws a line that names the lists of the view's tab. May be NULL. */
+    void (*draw_lists)(const struct view *v, struct screen *s, int row);
+    /* Validates the words of the view's command and joins them into `line`, of SECURITY_LINE_BYTES,
+     * or returns false and sets `text`. If it is NULL, the first argument names an object. */
+    bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);
+    /* Returns the exit status of a command that has printed the loaded view. May be NULL. */
+    int (*exit_status)(const struct view *v);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
