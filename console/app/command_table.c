@@ -188,8 +188,8 @@ static const struct command commands[] = {
      .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
     {"topic list-deleted", "", "list the deleted topics that are held, backed up or being purged",
      .run = backup_list_deleted_topics, .formats = "csv"},
-    {"topic undelete", "NAME...",
-     "bring back held topics with their settings and group offsets; NAME may be a topic id or a "
+    {"topic undelete", "HELD-TOPIC...",
+     "bring back held topics with their settings and group offsets; give a name, a topic id or a "
      "pattern such as 'app-*'",
      .action = &action_topic_undelete, .options = "as replace allow-loss",
      .confirm = "NAME with --replace, or cluster to replace several", .example = "orders"},

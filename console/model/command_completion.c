@@ -1,6 +1,9 @@
 #include "console/model/command_completion.h"
 
+#include "console/model/clients.h"
 #include "console/model/security.h"
+#include "console/model/security_syntax.h"
+#include "console/model/set_aside_report.h"
 #include "console/model/transactions.h"
 #include "console/model/dir_contents.h"
 #include "console/model/connect.h"
@@ -11,6 +14,38 @@ void completion_offer(const struct completion *c, const char *word)
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/@+";
     if (starts_with(word, c->prefix) && word[strspn(word, plain)] == '\0') {
         c->add(c->ctx, word);
+    }
+}
+
+/* The prompt quotes what it inserts, so it takes any name. */
+static void offer_name(const struct completion *c, const char *name)
+{
+    if (c->where != COMMAND_AT_PROMPT) {
+        completion_offer(c, name);
+    } else if (name[0] != '\0' && starts_with(name, c->prefix)) {
+        c->add(c->ctx, name);
+    }
+}
+
+static void offer_held_topics(const struct completion *c, const struct model *m)
+{
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        FOR_EACH(item, set_aside_report_of(b)->items, set_aside_report_of(b)->item_count) {
+            if (item->kind == SET_ASIDE_HELD && item->state != SET_ASIDE_ERASING) {
+                offer_name(c, text_or(item->topic, ""));
+            }
+        }
+    }
+}
+
+static void offer_clients(const struct completion *c, const struct model *m)
+{
+    LOCAL_ARENA(arena);
+    FOR_EACH(client, clients_of(m)->items, clients_of(m)->count) {
+        const char *id = text_or(client->client_id, "");
+        if (client->kind != CLIENT_NODE && !client->is_truncated && id[0] != '\0') {
+            offer_name(c, arena_printf(&arena, "client=%s", security_escape(&arena, id)));
+        }
     }
 }
 
@@ -33,21 +68,21 @@ static void offer_partitions(const struct completion *c, const struct model *m)
 static void offer_groups(const struct completion *c, const struct model *m)
 {
     for (int i = 0; i < m->group_count; i++) {
-        completion_offer(c, m->groups[i].group);
+        offer_name(c, m->groups[i].group);
     }
 }
 
 static void offer_transactions(const struct completion *c, const struct model *m)
 {
     for (int i = 0; i < m->transactions.count; i++) {
-        completion_offer(c, m->transactions.items[i].name);
+        offer_name(c, m->transactions.items[i].name);
     }
 }
 
 static void offer_connectors(const struct completion *c, const struct model *m)
 {
     FOR_EACH_CONNECTOR(connector, m) {
-        completion_offer(c, connector->id);
+        offer_name(c, connector->id);
     }
 }
 
@@ -61,7 +96,7 @@ static void offer_dirs(const struct completion *c, const struct model *m)
                 first++;
             }
             if (first == i) {
-                completion_offer(c, path);
+                offer_name(c, path);
             }
         }
     }
@@ -101,6 +136,8 @@ static void offer_placeholder(const struct completion *c, const char *name)
     } sources[] = {{"TOPIC", offer_topics},
                    {"TOPIC-PARTITION", offer_partitions},
                    {"DESTINATION", offer_topics},
+                   {"HELD-TOPIC...", offer_held_topics},
+                   {"ENTITY", offer_clients},
                    {"GROUP", offer_groups},
                    {"USER", offer_users},
                    {"RESOURCE", offer_resources},

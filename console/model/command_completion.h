@@ -11,7 +11,8 @@ struct completion {
     enum command_where where;
     /* Returns the snapshot that supplies names, or NULL. It is called only if names are needed. */
     const struct model *(*get_model)(void *ctx);
-    /* Receives each candidate that starts with `prefix`. `word` is valid only during the call. */
+    /* Receives each candidate that starts with `prefix`, possibly twice. At the prompt it may need
+     * quotes. `word` is valid only during the call. */
     void (*add)(void *ctx, const char *word);
     void *ctx;
 };

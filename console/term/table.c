@@ -208,6 +208,8 @@ static void prune_marks(struct table *t)
         row_selection_keep(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
     }
     row_selection_end(&t->marks);
+    /* A command for the marked rows must not pass to the row under the cursor. */
+    t->selection_lost |= row_selection_count(&t->marks) == 0;
 }
 
 void table_end(struct table *t)

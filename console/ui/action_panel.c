@@ -78,7 +78,9 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_NORMAL), "%s", p->note);
     }
     char *last = add_line(l, "", STYLE_KEY);
-    if (!a->plan.possible) {
+    if (!a->plan.possible && a->plan.pending) {
+        text_add(last, "The preview is not ready yet. Esc cancels.");
+    } else if (!a->plan.possible) {
         text_add(last, "Press %s to close. Nothing will be changed.",
                  a->spec.needs_password ? "Esc" : "any key");
     } else if (unseen && p->confirmed_early) {

@@ -253,11 +253,11 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
     ui->quit_warned = ui->quit_warned && (typing || key == ui->last_key);
     ui->last_key = key;
     if (action_panel_is_open(&ui->panel, &ui->action)) {
-        /* An open dialog normally consumes the key. The exceptions are ':' and '/' when they close
-         * the dialog: they also open their prompt. Otherwise the text typed next would trigger
-         * keyboard shortcuts. */
+        /* A key that closes the dialog still opens its prompt or menu. Otherwise the text typed
+         * next would trigger keyboard shortcuts. */
+        bool starts_text = key == ':' || key == '/' || keys_lookup(key) == INPUT_MENU;
         action_dialog_handle_key(ui, key);
-        if (action_panel_is_open(&ui->panel, &ui->action) || (key != ':' && key != '/')) {
+        if (action_panel_is_open(&ui->panel, &ui->action) || !starts_text) {
             return;
         }
     }

@@ -265,6 +265,10 @@ static void type_key(struct ui *ui, int key)
     if (size == 0 && (key < 'a' || key > 'z') && menu_run_key(ui, keys_lookup(key))) {
         return;
     }
+    if (keys_lookup(key) == INPUT_UNMARK && row_selection_count(&ui_view(ui)->table.marks) > 0) {
+        table_mark(&ui_view(ui)->table, INPUT_UNMARK); /* Unavailable entries name this key. */
+        return;
+    }
     if (key == KEY_CODE_BACKSPACE && size > 0) {
         filter[size - 1] = '\0';
     } else if (key >= ' ' && key < KEY_CODE_BACKSPACE && key != '/' &&

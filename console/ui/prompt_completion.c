@@ -30,6 +30,7 @@ struct context {
     struct name_query query;
     const char *selected; /* The argument that the selected row supplies, or NULL. */
     bool is_final;        /* The command needs no argument after this one. */
+    bool takes_options;   /* A name that starts with a dash needs "--" before it. */
 };
 
 /* A word says more about a short help text than about a long one. */
@@ -153,10 +154,30 @@ static void add(void *ctx, const char *word)
 {
     const struct context *context = ctx;
     bool is_selected = context->selected != NULL && str_equal(word, context->selected);
-    context->choices->has_default |= is_selected;
-    prompt_offer(context->choices,
-                 (struct prompt_choice){word, "", word, is_selected ? "selected" : "", !is_selected,
-                                        context->is_final});
+    struct prompt_choices *choices = context->choices;
+    if (!prompt_admit(choices, !is_selected) ||
+        ARRAY_ANY(c, choices->items, choices->count, str_equal(c->name, word))) {
+        return;
+    }
+    LOCAL_ARENA(arena);
+    bool needs_dashes = context->takes_options && command_word_is_option(word);
+    const char *text =
+        arena_printf(&arena, "%s%s", needs_dashes ? "-- " : "", command_quote(&arena, word));
+    prompt_offer(choices, (struct prompt_choice){text, "", word, is_selected ? "selected" : "",
+                                                 !is_selected, context->is_final});
+    /* The selected name is not listed if it is too long, and no other may replace it. */
+    choices->has_default = choices->count > 0 && choices->items[0].rank == 0;
+}
+
+/* Removes the "--" that ends the options. Returns false if there is none. */
+static bool remove_dashes(struct command_words *w)
+{
+    int at = FIND_INDEX(i, w->count, str_equal(w->words[i], "--"));
+    if (at >= 0) {
+        w->count--;
+        memmove(w->words + at, w->words + at + 1, (size_t)(w->count - at) * sizeof *w->words);
+    }
+    return at >= 0;
 }
 
 /* Returns true if the command's first argument may be omitted, because the selected row supplies
@@ -193,9 +214,11 @@ static void complete_argument(const struct ui *ui, struct prompt_choices *choice
     struct command_call call;
     struct err_text usage;
     command_split(choices->line, &w);
+    bool has_dashes = remove_dashes(&w);
     if (!command_resolve(ui->grammar, w.words, w.count, &call)) {
         return;
     }
+    context.takes_options = !has_dashes && command_is_action(call.command);
     bool omitted = omits_target(ui, &w);
     if (omitted) {
         w.words[w.count] = "";
@@ -211,6 +234,16 @@ static void complete_argument(const struct ui *ui, struct prompt_choices *choice
         context.is_final = command_check_count(call.command, call.count + 1, &usage);
         completion_offer_next(&c, w.words, w.count);
     }
+}
+
+unsigned ui_prompt_parts(const struct ui *ui)
+{
+    struct command_words w;
+    struct command_call call;
+    command_split(ui->prompt.open && ui->prompt.lead == ':' ? ui->prompt.text : "", &w);
+    bool lists_held = command_resolve(ui->grammar, w.words, w.count, &call) &&
+                      starts_with(call.command->synopsis, "HELD-TOPIC");
+    return lists_held ? 1u << MODEL_SET_ASIDE : 0;
 }
 
 void command_complete(const void *ctx, struct prompt_choices *choices)

@@ -358,7 +358,7 @@ const struct row_action row_actions[] = {
     {OBJECT_CLIENT, "set a quota", "quota set {id} ", INPUT_EDIT, .format = format_client_quota,
      .find_obstacle = require_quota_entity, .hint = "quota"},
     {OBJECT_CLIENT, "list the failures of clients", .line = "client list-failures"},
-    {OBJECT_CLIENT, "subscribe to the metrics of clients", .line = "subscription alter-config "},
+    {OBJECT_CLIENT, "subscribe to client metrics", .line = "subscription alter-config "},
 
     {OBJECT_REPLICA, "move to another directory", "partition move-dir {id} ", INPUT_MOVE,
      .format = format_dir_move},

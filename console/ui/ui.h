@@ -162,3 +162,5 @@ size_t ui_visible_rows(const struct ui *ui, int screen_rows_count, size_t *first
 /* Short forms of ui_set_message() for its two usual styles. */
 #define UI_INFORM(ui, ...) ui_set_message(ui, STYLE_NORMAL, __VA_ARGS__)
 #define UI_WARN(ui, ...)   ui_set_message(ui, STYLE_WARNING, __VA_ARGS__)
+/* Returns the parts of the model, one bit each, that the open prompt needs for its choices. */
+unsigned ui_prompt_parts(const struct ui *ui);

@@ -243,7 +243,9 @@ static enum batch_step advance(struct action *a, UNUSED const struct model *m, c
         text_format(why, "%s", REQUEST_OF(row)->refusal);
         if (why[0] != '\0' || check_row(a, row, why) < CONNECTOR_IDLE) {
             row->state = ACTION_ROW_FAILED;
-            action_leave_out(&a->plan, row->topic, -1, "%s", why);
+            action_leave_out(
+                &a->plan, row->topic, -1, "%s%s",
+                REQUEST_OF(row)->refusal[0] == '\0' ? "the request was accepted, but " : "", why);
         }
     }
     batch_mark_rows(a, ACTION_ROW_DONE);

@@ -4,7 +4,6 @@
 #include "console/model/command.h"
 #include "console/model/connect.h"
 #include "console/model/transactions.h"
-#include "console/term/row_selection.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
@@ -71,12 +70,13 @@ static const char *find_argument(struct arena *arena, const struct command *c,
 const char *command_target_selected(struct arena *arena, const struct command *c,
                                     const struct view *v)
 {
-    const struct row *row = table_selected(&v->table);
+    struct object o = object_selected(v, OBJECT_OF_ROW);
     struct view_target to;
-    if (v->table.selection_lost || row_selection_count(&v->table.marks) > 0) {
+    if (v->table.selection_lost || o.mark_count > 1) {
         return NULL;
     }
-    bool has_target = row != NULL && view_open_row(v, row, &to);
+    /* A row also leads to objects of other kinds, as a problem leads to its broker. */
+    bool has_target = o.row != NULL && view_open_row(v, o.row, &to);
     return text_or(has_target ? find_argument(arena, c, &to) : NULL,
                    find_argument(arena, c, &v->scope));
 }

@@ -161,6 +161,36 @@ static void test_hostile_names(UNUSED void **state)
     }
 }
 
+static void test_any_selected_name_is_the_default(UNUSED void **state)
+{
+    static const char *const names[] = {"zz top", "zz' \"a", "--zz",     "-zz x",
+                                        "@zz",    "zz*",     "zz\033[2J"};
+    FOR_EACH(name, names, ARRAY_LENGTH(names)) {
+        struct model *m = model_copy(model);
+        m->groups[0].group = *name;
+        model_sort(m);
+        show(m);
+        keys(":groups zz\n:group delete \n");
+        assert_string_equal(ui.action.spec.group, *name);
+        keys("\033o\t");
+        assert_true(ends_with(ui.prompt.text, " earliest"));
+        assert_false(shows("\033") || shows("^["));
+        keys("\033");
+    }
+    keys("2j :evacu\n\n");
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 2");
+}
+
+static void test_a_name_that_does_not_fit_leaves_no_default(UNUSED void **state)
+{
+    struct model *m = model_copy(model);
+    m->groups[0].group = arena_printf(&m->arena, "zz%0*d", PROMPT_MAX_BYTES, 0);
+    model_sort(m);
+    show(m);
+    keys(":groups zz\n:group delete ");
+    assert_false(ui.prompt.choices.has_default);
+}
+
 static void test_the_best_of_many_names_is_kept(UNUSED void **state)
 {
     enum { COUNT = 100000 };
@@ -298,6 +328,9 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_arguments_start_from_the_selected_row, start, stop),
         cmocka_unit_test_setup_teardown(test_selection_survives_a_snapshot, start, stop),
         cmocka_unit_test_setup_teardown(test_hostile_names, start, stop),
+        cmocka_unit_test_setup_teardown(test_any_selected_name_is_the_default, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_name_that_does_not_fit_leaves_no_default, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_the_best_of_many_names_is_kept, start, stop),
         cmocka_unit_test_setup_teardown(test_every_view_before_the_first_snapshot, start, stop),
         cmocka_unit_test_setup_teardown(test_every_view_is_reached, start, stop),

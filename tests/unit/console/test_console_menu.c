@@ -309,6 +309,27 @@ static void test_the_menu_never_passes_to_another_row(UNUSED void **state)
     assert_string_equal(ui.message, "cannot delete the topic: no row is selected");
 }
 
+static void test_the_menu_never_passes_from_a_mark_to_the_cursor(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("3j gadelete");
+    assert_true(shows("Actions for orders"));
+    struct model *m = model_copy(model);
+    model_find_topic(m, "orders")->name = "others";
+    show(m);
+    keys("\n");
+    assert_string_equal(ui.message, "cannot delete the topic: no row is selected");
+}
+
+static void test_the_menu_unmarks_and_opens_from_a_dialog(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("2  aevacU\n");
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 3");
+    keys("aundo");
+    assert_true(shows("narrow the list: undo"));
+}
+
 static void test_a_name_is_never_an_option(UNUSED void **state)
 {
     struct model *m = model_copy(model);
@@ -327,6 +348,8 @@ int main(void)
         TEST(test_a_menu_leads_to_every_action),
         TEST(test_every_entry_works_in_every_state_of_a_list),
         TEST(test_the_menu_never_passes_to_another_row),
+        TEST(test_the_menu_never_passes_from_a_mark_to_the_cursor),
+        TEST(test_the_menu_unmarks_and_opens_from_a_dialog),
         TEST(test_a_name_is_never_an_option),
     };
     const struct CMUnitTest screens[] = {
