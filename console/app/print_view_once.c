@@ -414,7 +414,6 @@ static int load_last_snapshot(const struct options *options, const struct model 
     return *m == NULL ? 2 : 0;
 }
 
-/* An empty list must not pass for "none exist" when the list could not be read. */
 static int find_exit_status(const struct model *m, const struct view_target *target)
 {
     struct view *v = view_new(target);

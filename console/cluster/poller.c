@@ -796,6 +796,9 @@ static bool scope_has_unread(const struct poll *p, const struct poll_scope *scop
             return true;
         }
     }
+    if ((scope->parts & ~p->scope.parts & 1u << MODEL_SET_ASIDE) != 0 && p->round > 0) {
+        return true; /* Other scopes keep only the totals. */
+    }
     return scope->topic_settings && !p->scope.topic_settings && p->draft->topic_count > 0 &&
            p->draft->topics[0].overrides == NULL;
 }
