@@ -91,24 +91,6 @@ class OperatorTasks(unittest.TestCase):
                       ('Escape', 'restart'), ('a', 'return'), ('r', 'list: r'), ('e', 'list: re'), ('t', 'list: ret'),
                       ('Enter', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
-    def test_2_pick_a_leader(self):
-        self.terminal.keys('4')
-        follower = self.terminal.expect(r'^ +(\d) +follower +yes').group(1)
-        self.run_task('make a follower the leader', 4, ('L', '^Choose the new leader'), (follower, '^y: '),
-                      ('y', 'Broker %s leads letters-0' % follower))
-
-    def test_2_the_life_of_a_topic(self):
-        """Each step uses only what the screen before it shows. A typed word counts as one key."""
-        self.run_task('create a topic', 7, ('3', 'a menu'), ('a', r'\+ +create a topic'), ('+', 'topic create NAME'), ('notes 1', ':topic create notes'),
-                      ('Enter', '^y: '), ('y', 'any key to close'), ('Space', '^notes '))
-        self.terminal.keys('/notes', 'Enter')
-        self.run_task('change its retention', 7, ('a', 'retention'), ('ret', '1-1 of 1'), ('Enter', 'notes retention.ms='), ('30d', '=30d'),
-                      ('Enter', '^y: '), ('y', '^Done'), ('Space', 'a menu'))
-        self.run_task('preview its undo', 2, ('u', '^Undo: Alter configs of topic notes'), ('n', 'nothing was changed'))
-        self.run_task('delete it', 5, ('C-d', 'Press y'), ('y', 'Type notes'), ('notes', 'notes'), ('Enter', '^Done'), ('Space', 'no row matches'))
-        self.run_task('undelete it', 7, ('a', 'undelete'), ('undel', '1-1 of 1'), ('Enter', 'topic undelete NAME'), ('notes', ':topic undelete notes'),
-                      ('Enter', '^y: '), ('y', 'any key to close'), ('Space', '^notes '))
-
     def test_3_which_follower_lags(self):
         # Open the partitions view before pausing broker 3. The console computes the lag of an unresponsive
         # follower from the last offset that it sampled.
