@@ -9,13 +9,17 @@ enum { SIDE_BY_SIDE_COLUMNS = 130 };
 
 void security_draw_lists(const struct view *v, struct screen *s, int row)
 {
-    static const char *const labels[] = {" Users ",    " ACLs ",   " Quotas ",
-                                         " Policies ", " Tokens ", " Certificates "};
+    static const struct {
+        const char *label;
+        enum object_kind rows;
+    } lists[] = {{" Users ", OBJECT_USER},   {" ACLs ", OBJECT_ACL},
+                 {" Quotas ", OBJECT_QUOTA}, {" Policies ", OBJECT_POLICY},
+                 {" Tokens ", OBJECT_TOKEN}, {" Certificates ", OBJECT_NONE}};
     char note[TEXT_MAX] = "";
     int at = 0;
     for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
-        bool active = view_ops_of(id)->rows == v->ops->rows;
-        const char *label = labels[id - VIEW_USERS];
+        bool active = lists[id - VIEW_USERS].rows == v->ops->rows;
+        const char *label = lists[id - VIEW_USERS].label;
         screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_VIEW, id);
         at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
     }
