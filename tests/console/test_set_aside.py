@@ -85,7 +85,7 @@ def test_unexplained_strays_are_reported_read_and_purged():
 
     assert '--confirm cluster' in run(cluster, 'set-aside purge broker=1', None).text
     assert 'last copy' in run(cluster, 'set-aside purge topic=orders --dry-run').text
-    for expected, *keys in ('last copy', 'Enter'), ('1 of 1 erased', 'y', 'damaged', 'Enter'):
+    for expected, *keys in ('last copy(?s:.*)Press y',), ('1 of 1 erased', 'y', 'damaged', 'Enter'):
         terminal.keys(*keys)
         terminal.expect(expected)
     assert orders.exists() and not list(damaged.parent.glob('damaged*'))

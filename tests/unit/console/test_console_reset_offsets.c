@@ -111,7 +111,9 @@ static void test_impossible_plan_shows_reason(void **state)
         open_with(&a, cases[i], typed[i]);
         assert_true(panel_contains(&a, words[i]));
         assert_int_equal(a.plan.pending, i == 1);
-        assert_true(panel_contains(&a, "Press any key to close. Nothing will be changed."));
+        assert_true(panel_contains(&a, i == 1
+                                           ? "The preview is not ready yet."
+                                           : "Press any key to close. Nothing will be changed."));
         action_mark_drawn(&a, true, a.plan.row_count);
         assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         action_free(&a);
