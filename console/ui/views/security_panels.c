@@ -7,29 +7,6 @@
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
 
-void security_draw_lists(const struct view *v, struct screen *s, int row)
-{
-    static const struct {
-        const char *label;
-        enum object_kind rows;
-    } lists[] = {{" Users ", OBJECT_USER},   {" ACLs ", OBJECT_ACL},
-                 {" Quotas ", OBJECT_QUOTA}, {" Policies ", OBJECT_POLICY},
-                 {" Tokens ", OBJECT_TOKEN}, {" Certificates ", OBJECT_NONE}};
-    char note[TEXT_MAX] = "";
-    int at = 0;
-    for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
-        bool active = lists[id - VIEW_USERS].rows == v->ops->rows;
-        const char *label = lists[id - VIEW_USERS].label;
-        screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_VIEW, id);
-        at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
-    }
-    if (v->model->security.principal != NULL) {
-        text_add(note, "%sas %s", screen_columns(s) > 90 ? "connected " : "",
-                 TEXT_SAFE(v->model->security.principal));
-        screen_put(s, row, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
-    }
-}
-
 /* Draws the entries that apply to a principal or, if that is NULL, to the resource of an ACL. */
 static void draw_entries(const struct model *m, enum security_kind kind, const char *principal,
                          const struct acl *resource, struct screen *s, struct area area, bool boxed)
