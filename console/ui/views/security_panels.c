@@ -1,4 +1,4 @@
-/* The parts of the Security tab around its table: the line of lists above, and the panels below. */
+/* The panels below the table of the Security tab. */
 
 #include "console/term/column.h"
 #include "console/term/panel.h"
