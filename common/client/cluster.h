@@ -123,6 +123,9 @@ static inline struct cluster_target cluster_coordinator(const char *group)
  * Only client_result.not_sent proves that the request had no effect. */
 void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms);
+/* Closes the connection to a broker if it owes responses, so that later requests do not wait for
+ * them. Their `done` callbacks run with ERR_TIMEOUT. Do not call this from such a callback. */
+void cluster_abandon_requests(struct cluster *c, int32_t broker_id, int64_t now_ms);
 /* Discards the cached coordinator of a group. Call this after NOT_COORDINATOR. */
 void cluster_forget_coordinator(struct cluster *c, const char *group);
 

@@ -255,6 +255,16 @@ static void link_fail(struct cluster_link *link, enum err error, const char *why
     link_record_failure(link, previous_state, error, why, now_ms);
 }
 
+void cluster_abandon_requests(struct cluster *c, int32_t broker_id, int64_t now_ms)
+{
+    const struct client_conn *conn = cluster_conn(c, broker_id);
+    struct cluster_link *busy =
+        LIST_FIND(link, &c->links, struct cluster_link, node, link->conn == conn);
+    if (conn != NULL && busy != NULL && client_conn_outstanding(conn) > 0) {
+        link_fail(busy, ERR_TIMEOUT, "no response in time", now_ms);
+    }
+}
+
 void cluster_link_closed(struct cluster_link *link, enum err reason, const char *why,
                          int64_t now_ms)
 {

@@ -14,6 +14,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/intent.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
 #include "console/app/plan_files.h"
@@ -67,11 +68,6 @@ static void finish(struct runner *p)
     session_stop(&p->session);
 }
 
-static void on_timeout(void *ctx)
-{
-    finish(ctx);
-}
-
 static void on_interrupt(void *ctx, int number)
 {
     struct runner *p = ctx;
@@ -101,6 +97,21 @@ static void on_response(void *ctx, const struct action_response *response)
     }
 }
 
+/* Names every --confirm option, in the order and the form in which a shell command needs them. */
+static void explain_confirmation(struct runner *p)
+{
+    LOCAL_BYTES(options);
+    if (p->action->protected_name != NULL) {
+        kafka_command_option(&options, "--confirm", p->action->protected_name);
+    }
+    if (p->action->plan.confirm_name[0] != '\0') {
+        kafka_command_option(&options, "--confirm", p->action->plan.confirm_name);
+    }
+    ASSERT(options.data != NULL);
+    err_set(&p->start_error, "nothing was changed: this action requires%.400s",
+            (const char *)options.data);
+}
+
 /* Checks the --confirm values against the cluster or resource names that the action requires as
  * confirmation. Returns false if one is missing or wrong. */
 static bool submit_names(struct runner *p)
@@ -110,8 +121,8 @@ static bool submit_names(struct runner *p)
         const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
         typed = p->run->confirmed ? required : typed;
         if (typed == NULL || !action_submit_name(p->action, typed, clock_ms())) {
-            return ERR_FAIL(&p->start_error, false,
-                            "nothing was changed: this action requires --confirm %.300s", required);
+            explain_confirmation(p);
+            return false;
         }
     }
     return true;
@@ -167,6 +178,21 @@ static void start(struct runner *p)
         p->run->plan_printed = true;
     }
     poll_now(p->session.poll);
+}
+
+/* A survey that is too slow leaves the figures unknown, but does not prevent the change. */
+static void on_timeout(void *ctx)
+{
+    struct runner *p = ctx;
+    if (p->finished || p->planned || p->action->plan.survey == NULL) {
+        finish(p);
+        return;
+    }
+    p->action->plan.survey = NULL;
+    set_poll_scope(p);
+    /* The survey's poll must end before the one that checks the plan can start. */
+    session_set_deadline(&p->session, 2 * p->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+    start(p);
 }
 
 static bool open_action(struct runner *p, const struct model *m)

@@ -620,6 +620,12 @@ enum err admin_client_connect_error(const struct admin_client *a, int32_t broker
     return cluster_connect_error(a->cluster, broker, text);
 }
 
+void admin_client_abandon_requests(struct admin_client *a, int32_t broker)
+{
+    cluster_abandon_requests(a->cluster, broker, now_ms(a));
+    arm_timer(a);
+}
+
 int64_t admin_client_newest_metadata_offset(const struct admin_client *a)
 {
     return cluster_newest_metadata_offset(a->cluster);

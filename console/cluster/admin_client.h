@@ -39,6 +39,8 @@ void admin_client_free(struct admin_client *a);
  * ERR_TIMEOUT or ERR_UNREACHABLE means that it cannot reach N. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
+/* See cluster_abandon_requests(). */
+void admin_client_abandon_requests(struct admin_client *a, int32_t broker);
 /* Calls `callback` after a delay, unless the client is freed first. Only one call may be pending.
  */
 void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),

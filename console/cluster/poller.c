@@ -451,10 +451,25 @@ const struct connect_poller *poll_connect_poller(const struct poll *p)
     return p->connect;
 }
 
+/* A broker responds in order, so the survey's late responses would delay the change that follows.
+ */
+static void abandon_survey(struct poll *p)
+{
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (LIST_FIND(c, &p->calls, struct call, link, c->broker == id) != NULL) {
+            admin_client_abandon_requests(p->client, id);
+        }
+    }
+}
+
 static void start_round(struct poll *p)
 {
     ASSERT(p->stage == STAGE_IDLE);
     if (p->has_next_scope) {
+        if (p->scope.survey_id != 0 && p->next_scope.survey_id == 0) {
+            abandon_survey(p);
+        }
         if (!same_settings(&p->scope, &p->next_scope)) {
             /* The UI now needs the configs of other topics or brokers, so fetch them
              * immediately. */
