@@ -126,7 +126,7 @@ class Configs(AdminTest):
         rejected = self.json('topic', 'alter-config', 'mixed.b', change, status=1)
         self.assertIn('cannot be undone: it changed nothing', self.barnabas('change', 'describe', rejected['id']))
         # The undo must not revert what another operator has set in the meantime.
-        self.barnabas('topic', 'alter-config', 'mixed.b', 'min.compaction.lag.ms', change)
+        self.barnabas('topic', 'alter-config', 'mixed.b', 'min.compaction.lag.ms', change, '--confirm', 'mixed.b')
         self.barnabas('change', 'undo', entry['id'])
         self.assertEqual([self.setting('topic', topic, 'max.compaction.lag.ms') for topic in ('mixed.a', 'mixed.b')],
                          [str(2**63 - 1), '5000'])

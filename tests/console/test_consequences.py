@@ -2,16 +2,19 @@
 
 The expected values are read from the node's log offsets, its files and a consumer, and not through the console.
 """
+import contextlib
 import json
 import pathlib
 import re
 import shlex
+import socket
 import subprocess
+import threading
 import time
 
 import pytest
 
-from tests.console import test_undo
+from tests.console import socks_proxy, test_undo
 from tests.support.cluster import ANY_DISK_USAGE, Cluster, free_ports, wait_for
 from tests.support.mock_connect import SINK, MockConnect
 from tests.support.programs import ROOT
@@ -24,8 +27,7 @@ COVERED = set()
 # These need a damaged log, a backup or several nodes.
 ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backup purge': 'tests/integration/test_recovery_points.py',
              'partition elect-unclean': 'tests/console/test_unclean_election.py'}
-WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter',
-                   'connector reset-offsets'}
+WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter'}
 REPLICA_COMMANDS = {'partition reassign', 'topic set-replicas'}  # See test_replica_consequences.py.
 
 
@@ -156,6 +158,14 @@ def test_cleanup_policy(node):
     wait_for('the compaction', lambda: len(node.consume('keyed')) < 30)
 
 
+def test_compaction_lag(node):
+    node.fill('lagged', 'cleanup.policy=compact', 'min.compaction.lag.ms=%d' % (24 * HOUR_MS))
+    with pytest.raises(AssertionError, match=r"requires --confirm 'lagge\*'"):
+        node.run('topic alter-config lagge* min.compaction.lag.ms=0')
+    assert 'up to 40 records' in node.run('topic alter-config lagged min.compaction.lag.ms=0 --confirm lagged')['plan']['records']
+    wait_for('the compaction', lambda: len(node.consume('lagged')) < 40)
+
+
 def test_local_retention_and_the_end_of_tiering(node):
     node.fill('tiered', 'remote.storage.enable=true')
     before = node.size('tiered-0/*.log')
@@ -164,7 +174,9 @@ def test_local_retention_and_the_end_of_tiering(node):
     wait_for('the local deletion', lambda: node.offset('tiered', EARLIEST_LOCAL) == 20 and node.size('tiered-0/*.log') == before // 2)
     wait_for('the last upload', lambda: node.offset('tiered', LATEST_TIERED) == 29)
     remote = node.size('**/tiered-*/**/*.log', node.store)
-    figures = node.run('topic alter-config tiered remote.storage.enable=false remote.log.delete.on.disable=true --confirm tiered')['consequences']
+    line = 'topic alter-config tiered remote.storage.enable=false remote.log.delete.on.disable=true'
+    assert node.run(line + ' --dry-run --standard-apis')['consequences']['records'] == 20
+    figures = node.run(line + ' --confirm tiered')['consequences']
     assert (figures['records'], figures['local_bytes'], figures['remote_bytes']) == (20, 0, remote)
     wait_for('the deletion', lambda: node.offset('tiered') == 20 and node.size('**/tiered-*/**/*.log', node.store) == 0)
 
@@ -197,6 +209,18 @@ def test_deleted_topics(node):
         wait_for('the size of the held files', lambda: node.run(purge + ' --dry-run')['consequences'].get('local_bytes') == node.size(held) > 0, 30)
         node.run(purge + ' --confirm gone')
         wait_for('the erasure', lambda: node.size(held) == 0)
+
+
+def test_a_shorter_hold_names_the_topics_that_it_purges(node):
+    assert node.conn.create_topic('held', 2, 1) == 0
+    node.cluster.kcat('-P', '-t', 'held', data=b'x\n')
+    node.run('topic delete held --confirm held')
+    line = 'cluster alter-config --confirm cluster deleted.topic.retention.ms'
+    wait_for('the held topic', lambda: node.run(line + '=1 --dry-run')['plan']['purges'] == 'topic held')
+    assert node.run(line + '=1h')['consequences'] == {'topics': 0} and node.size('held-*/*.log') > 0
+    assert node.run(line + '=1')['consequences'] == {'topics': 1}
+    wait_for('the erasure', lambda: node.size('held-*/*.log') == 0)
+    node.run(line)
 
 
 @covers('topic add-partitions')
@@ -239,7 +263,7 @@ def test_aborted_records(node):
     assert figures['records'] == len(node.consume('paid', '-X', 'isolation.level=read_uncommitted')) - len(node.consume('paid')) == 7
 
 
-@covers('connector delete')
+@covers('connector delete', 'connector reset-offsets')
 def test_connectors(node, monkeypatch):
     monkeypatch.setenv('no_proxy', '*')
     node.fill('sunk')
@@ -251,6 +275,12 @@ def test_connectors(node, monkeypatch):
         wait_for('the connector', lambda: node.run(preview)['plan']['used by'].endswith('; connector archive'))
         deletion = 'connector delete archive --connect-url ' + connect.url
         wait_for('its backlog', lambda: node.run(deletion + ' --dry-run')['consequences'] == dict(topics=1, unread_records=10))
+        connect.commit('archive', 'sunk', 0, 30)
+        node.run('connector stop archive --connect-url ' + connect.url)
+        figures = node.run('connector reset-offsets archive --connect-url ' + connect.url)['consequences']
+        assert connect.read_offsets('archive') == []
+        unread = len(node.consume('sunk', '-o', '30'))
+        assert figures == dict(skipped_records=unread, repeated_records=len(node.consume('sunk')) - unread)
         node.run(deletion)
         wait_for('no connector', lambda: node.run(preview)['consequences']['connectors'] == 0)
     finally:
@@ -284,6 +314,49 @@ def test_hidden_figures_are_unknown(node, tmp_path):
     result = node.run('topic truncate tenant 20 --confirm tenant -b %s --command-config %s/bob' % (node.login_address, tmp_path))
     assert {name: n for name, n in result['consequences'].items() if n is not None} == dict(records=20, remote_bytes=0)
     assert 'a group may not have read' in result['plan']['records']
+    node.run('acl allow bob alter-configs cluster --confirm cluster')
+    result = node.run('cluster alter-config log.retention.ms=1 --dry-run -b %s --command-config %s/bob' % (node.login_address, tmp_path))
+    assert 'an unknown number of records (20 in the partitions that could be counted)' in result['plan']['records']
+    assert result['consequences']['records'] is None
+
+
+class SlowSurveyProxy(socks_proxy.Proxy):
+    """Delays the requests that only a survey sends, and therefore also those that follow on their connection."""
+    KEYS = 1, 2, 9, 15, 16, 35, 20001  # Fetch, ListOffsets, OffsetFetch, DescribeGroups, ListGroups, DescribeLogDirs, DescribeStatistics
+
+    def __init__(self, delay_s):
+        self.delay_s = delay_s
+        super().__init__({})
+
+    def forward(self, client, broker):
+        if client.recv(3, socket.MSG_PEEK) == b'GET':
+            return super().forward(client, broker)
+
+        def forward_responses():
+            with contextlib.suppress(OSError):
+                while data := broker.recv(65536):
+                    client.sendall(data)
+
+        threading.Thread(target=forward_responses, daemon=True).start()
+        with client.makefile('rb') as requests, contextlib.suppress(OSError):
+            while size := requests.read(4):
+                frame = requests.read(int.from_bytes(size, 'big'))
+                time.sleep(self.delay_s if int.from_bytes(frame[:2], 'big') in self.KEYS else 0)
+                broker.sendall(size + frame)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize('delay_s, has_connect', [(2, False), (0.6, True)])
+def test_a_slow_survey_does_not_prevent_the_change(node, monkeypatch, delay_s, has_connect):
+    """A Connect worker that never answers makes the survey repeat its poll."""
+    monkeypatch.setenv('no_proxy', '*')
+    topic = 'slow%d' % delay_s
+    node.fill(topic)
+    with contextlib.closing(SlowSurveyProxy(delay_s)) as proxy, socket.create_server(('127.0.0.1', 0)) as worker:
+        options = ['--connect-url', 'http://%s:%d' % worker.getsockname()] if has_connect else []
+        node.cluster.command('topic', 'alter-config', topic, 'retention.ms=4h', '--confirm', topic, '--timeout', '5',
+                             '--socks5', proxy.address, *options)
+    wait_for('the deletion', lambda: node.offset(topic) == 20)
 
 
 @pytest.mark.needs('tmux')

@@ -140,6 +140,31 @@ def test_min_isr_and_rebuild_with_a_dead_broker(topic):
     topic.check_goal('healing accept rebuild 4', is_sized=False)
 
 
+@pytest.mark.needs('tmux')
+def test_offline_partition(topic):
+    """The partition goes offline under an open preview, of which nothing changes but the need for a confirmation."""
+    def is_enabled():
+        return 'Nothing to do' in str(topic.run(change + ' --dry-run'))
+
+    topic.create([1], [4])
+    change = 'topic alter-config %s unclean.leader.election.enable=true' % topic.name
+    terminal = topic.nodes.terminal(columns=132, rows=38)
+    terminal.expect('(?i)brokers')
+    terminal.keys(':' + change, 'Enter')
+    terminal.expect('y: apply')
+    topic.kill(4)
+    terminal.expect('The cluster has changed')
+    terminal.keys('y')
+    terminal.expect('nothing was sent')
+    terminal.expect('an unknown number of records in 1 offline partition')
+    terminal.keys('y')
+    terminal.expect('Type ' + topic.name)
+    assert not is_enabled()
+    terminal.keys(topic.name, 'Enter')
+    topic.nodes.until('the setting', is_enabled)
+    assert topic.run('topic delete TOPIC --dry-run')['plan']['records'].startswith('deletes an unknown number of records (20 in')
+
+
 def test_reassignment_to_a_dead_broker(topic):
     """See https://github.com/cruise-control-for-kafka/cruise-control/issues/664."""
     topic.original = [1, 2, 3]

@@ -179,7 +179,7 @@ class Restore(unittest.TestCase):
     def test_conflict_is_resolved_for_the_leader(self):
         self.conflict()
         self.cluster.bootstrap = self.nodes[0].address
-        self.cluster.command('topic', 'alter-config', TOPIC, 'unclean.leader.election.enable=true')
+        self.cluster.command('topic', 'alter-config', TOPIC, 'unclean.leader.election.enable=true', '--confirm', TOPIC)
         self.expect(b'old', b'other')
         self.assertNotIn('keeps offsets', self.health().stdout)
 

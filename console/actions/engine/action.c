@@ -696,9 +696,7 @@ static void refresh_plan(struct action *a, const struct model *m)
         open_preview(a, &now);
         return;
     }
-    if (a->plan.survey != NULL && now.survey == NULL) {
-        consequences_update(&a->plan, &now);
-    }
+    consequences_update(&a->plan, &now);
     if (is_draft) {
         finish_not_sent(a, error.text, "Nothing was changed.");
     } else if (a->state != ACTION_CHECKING) {

@@ -125,6 +125,11 @@ static bool knows_all_clients(const struct model *m)
     return !clients_describe_gap(m, TEXT_BUFFER) && clients_of(m)->omitted_count <= 0;
 }
 
+static bool knows_all_records(const struct record_loss *loss)
+{
+    return loss->unknown_partitions == 0 && !loss->may_omit_topics;
+}
+
 /* Names the group that misses the most, and counts the others. */
 static void describe_unread(const struct review *r, char line[TEXT_MAX])
 {
@@ -138,12 +143,15 @@ static void describe_unread(const struct review *r, char line[TEXT_MAX])
         most = MAX(most, unread);
     }
     bool is_known =
-        r->loss.unknown_partitions == 0 && (r->loss.records == 0 || knows_all_groups(r->model));
+        knows_all_records(&r->loss) && (r->loss.records == 0 || knows_all_groups(r->model));
     if (count > 0) {
         text_add(line, ", of which %s has not read %s", shorten_name(slowest, TEXT_BUFFER),
                  format_amount(most, TEXT_BUFFER));
     } else if (!is_known) {
         text_add(line, ", which a group may not have read");
+    }
+    if (count > 0 && !is_known) {
+        text_add(line, "; more may be unread");
     }
     if (count > 1) {
         text_add(line, "; %s more group%s will miss some", TEXT_COUNT(count - 1),
@@ -178,22 +186,25 @@ static void describe_records(const struct review *r)
     const struct record_loss *loss = &r->loss;
     char *line = consequences_add_line(r->plan, "records");
     bool hides = has_effect(r, EFFECT_HIDES_RECORDS);
-    int unknown = loss->unknown_partitions;
+    bool is_known = knows_all_records(loss);
     if (!has_effect(r, EFFECT_REMOVES_TOPIC)) {
         describe_change(r, (1u << RETENTION_TIERING) - 1, line);
     }
     text_add(line, "%s ", hides ? "consumers lose" : "deletes");
-    if (loss->records == 0) {
-        text_add(line, "%s", unknown > 0 ? "an unknown number of records" : "no records now");
+    if (!is_known) {
+        text_add(line, "an unknown number of records");
+        if (loss->records > 0) {
+            text_add(line, " (%s in the partitions that could be counted)",
+                     format_amount(loss->records, TEXT_BUFFER));
+        }
+    } else if (loss->records == 0) {
+        text_add(line, "no records now");
     } else {
         text_add(line, "%s %s record%s", r->stricter != 0 && !loss->compacts ? "about" : "up to",
                  format_amount(loss->records, TEXT_BUFFER), text_plural(loss->records));
     }
-    consequences_add_figure(r->plan, "records", unknown > 0 ? MODEL_UNKNOWN : loss->records);
+    consequences_add_figure(r->plan, "records", is_known ? loss->records : MODEL_UNKNOWN);
     describe_unread(r, line);
-    if (loss->records > 0 && unknown > 0) {
-        text_add(line, "; %s partition%s not counted", TEXT_COUNT(unknown), text_plural(unknown));
-    }
     text_add(line, "%s", loss->compacts ? "; compaction keeps the last record of each key" : "");
 }
 
@@ -235,6 +246,53 @@ static void describe_recovery(const struct review *r)
     }
 }
 
+DEFINE_ORDER(by_topic, const struct set_aside_entry *, strcmp((*a)->topic, (*b)->topic),
+             memcmp(&(*a)->topic_id, &(*b)->topic_id, sizeof(struct uuid)))
+
+/* Names the deleted topics of which a broker has held a replica for at least `hold_ms`. */
+static void describe_expired_holds(const struct review *r, int64_t hold_ms)
+{
+    const struct model *m = r->model;
+    size_t capacity = ARRAY_SUM(size_t, b, m->brokers, m->broker_count,
+                                (size_t)set_aside_report_of(b)->item_count);
+    AUTO_FREE const struct set_aside_entry **expired = mem_alloc((capacity + 1) * sizeof(void *));
+    int count = 0;
+    bool is_complete = true;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct set_aside_report *report = set_aside_report_of(b);
+        is_complete &= set_aside_report_gap(m, b) == NULL;
+        FOR_EACH(item, report->items, report->item_count) {
+            if (item->kind == SET_ASIDE_HELD && item->state != SET_ASIDE_ERASING &&
+                (hold_ms == 0 || item->since_ms <= m->taken_ms - hold_ms)) {
+                expired[count++] = item;
+            }
+        }
+    }
+    ARRAY_SORT(expired, count, by_topic);
+    struct name_list topics = {0};
+    for (int i = 0; i < count; i++) {
+        if (i == 0 || by_topic(&expired[i - 1], &expired[i]) != 0) {
+            add_name(&topics, expired[i]->topic);
+        }
+    }
+    show_names(r->plan, consequences_add_line(r->plan, "purges"), "topics", &topics,
+               is_complete && !m->security.restricted);
+}
+
+/* Only the cluster's hold time applies to the topics that are held already, and only if it has a
+ * value. Returns the categories of data that the line depends on. */
+static unsigned describe_hold_limit(const struct review *r)
+{
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        if (e->type == EFFECT_CHANGES_SETTING && e->topic == NULL && e->new_value != NULL &&
+            record_loss_classify(e->key, e->old_value, e->new_value) == RETENTION_HOLD_MS) {
+            describe_expired_holds(r, MAX(config_value_number(e->new_value), 0));
+            return 1u << MODEL_SET_ASIDE;
+        }
+    }
+    return 0;
+}
+
 static int64_t count_held_bytes(const struct model *m, const struct uuid *topic_id)
 {
     int64_t bytes = 0;
@@ -271,14 +329,16 @@ static void describe_erasure(const struct review *r)
     consequences_add_figure(r->plan, "local_bytes", bytes);
 }
 
-/* Where an offset is deleted, auto.offset.reset moves the group to either end of the log. */
-static void describe_offsets(const struct review *r)
+/* Where an offset is deleted, auto.offset.reset moves the group to either end of the log. Returns
+ * the categories of data that are missing. */
+static unsigned describe_offsets(const struct review *r)
 {
     int64_t skipped = 0;
     int64_t repeated = 0;
     bool deletes = false;
     bool is_partial = false;
     bool is_counted = false;
+    unsigned parts = 0;
     for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
         const struct model_partition *p =
             e->type == EFFECT_MOVES_OFFSET ? model_find_partition(r->model, e->topic, e->partition)
@@ -286,6 +346,7 @@ static void describe_offsets(const struct review *r)
         if (p == NULL || e->from < 0 ||
             (e->to < 0 && (p->log_start_offset < 0 || p->high_watermark < 0))) {
             is_partial = true;
+            parts |= p != NULL && e->from >= 0 ? 1u << MODEL_OFFSETS : 0;
             continue;
         }
         int64_t from = MAX(e->from, p->log_start_offset);
@@ -304,6 +365,7 @@ static void describe_offsets(const struct review *r)
                  TEXT_COUNT(skipped), TEXT_COUNT(repeated),
                  is_partial ? ", not counting partitions without an offset" : "");
     }
+    return parts;
 }
 
 static bool affects_topic(const struct review *r, const char *name)
@@ -485,12 +547,13 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
         parts |= 1u << MODEL_LOG_DIRS;
     }
     describe_recovery(r);
+    parts |= describe_hold_limit(r);
     if (has_effect(r, EFFECT_ERASES_COPY) || has_effect(r, EFFECT_ERASES_HELD_TOPIC)) {
         describe_erasure(r);
         parts |= has_effect(r, EFFECT_ERASES_HELD_TOPIC) ? 1u << MODEL_SET_ASIDE : 0;
     }
     if (has_effect(r, EFFECT_MOVES_OFFSET)) {
-        describe_offsets(r);
+        parts |= describe_offsets(r);
     }
     if (loses_records || has_effect(r, EFFECT_USES_TOPIC)) {
         describe_users(r);
@@ -581,6 +644,9 @@ void consequences_poll_scope(const struct action *a, struct poll_scope *scope)
 
 void consequences_update(struct action_plan *shown, const struct action_plan *now)
 {
+    if (shown->survey == NULL || now->survey != NULL || !now->possible) {
+        return;
+    }
     shown->survey = NULL;
     memcpy(shown->consequences, now->consequences, sizeof now->consequences);
     shown->consequence_count = now->consequence_count;

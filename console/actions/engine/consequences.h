@@ -70,5 +70,5 @@ void consequences_require_confirmation(struct action_plan *plan, const struct ac
 void consequences_review(struct action_plan *plan, const struct action *a, const struct model *m);
 /* Adds the survey to `scope` while the plan awaits one. */
 void consequences_poll_scope(const struct action *a, struct poll_scope *scope);
-/* Ends the wait of the plan on screen, and gives it the lines and figures of a later one. */
+/* If the plan on screen awaits a survey that `now` has, gives it the lines and figures of `now`. */
 void consequences_update(struct action_plan *shown, const struct action_plan *now);

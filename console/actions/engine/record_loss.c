@@ -8,6 +8,7 @@ static const char *const setting_names[RETENTION_SETTINGS] = {
     [RETENTION_MS] = "retention.ms",
     [RETENTION_BYTES] = "retention.bytes",
     [RETENTION_POLICY] = "cleanup.policy",
+    [RETENTION_COMPACTION_LAG] = "min.compaction.lag.ms",
     [RETENTION_TIERING] = "remote.storage.enable",
     [RETENTION_HOLD_MS] = "deleted.topic.retention.ms",
     [RETENTION_HISTORY_MS] = "remote.backup.history.ms",
@@ -18,6 +19,7 @@ static const char *const setting_names[RETENTION_SETTINGS] = {
 static enum retention_setting find_retention_setting(const char *key)
 {
     key += starts_with(key, "log.") ? strlen("log.") : 0;
+    key += starts_with(key, "cleaner.") ? strlen("cleaner.") : 0;
     if (str_equal(key, "retention.hours") || str_equal(key, "retention.minutes")) {
         return RETENTION_MS;
     }
@@ -139,6 +141,8 @@ static struct new_retention derive_retention(const struct topic_loss *topic,
     struct new_retention r = {
         .compacts = policy != NULL && adds_policy(policy->old_value, policy->new_value, "compact"),
         .ends_tiering = is_stricter(topic->changes[RETENTION_TIERING])};
+    r.compacts |= is_stricter(topic->changes[RETENTION_COMPACTION_LAG]) &&
+                  adds_policy(NULL, value_after(topic, s, RETENTION_POLICY), "compact");
     for (enum retention_setting id = 0; id < RETENTION_SETTINGS; id++) {
         const struct effect *e = topic->changes[id];
         r.limits[id] = starts_deleting || (deletes && is_stricter(e))
@@ -267,12 +271,16 @@ struct record_loss record_loss_compute(const struct effect *effects, const struc
                 topic->changes[id] = e;
                 topic->is_affected |= is_stricter(e);
             }
-        } else if (t != NULL && e->type != EFFECT_MOVES_OFFSET) {
+        } else if (t != NULL) {
             apply_effect(&loss, topic, t, e, arena);
         }
     }
     FOR_EACH(t, m->topics, m->topic_count) {
         apply_settings(&loss, m, t, &defaults, now_ms, arena);
+    }
+    if (defaults.is_affected && m->security.restricted) {
+        loss.may_omit_topics = true;
+        loss.local_bytes = MODEL_UNKNOWN;
     }
     return loss;
 }

@@ -11,6 +11,7 @@ enum retention_setting {
     RETENTION_MS,
     RETENTION_BYTES,
     RETENTION_POLICY,
+    RETENTION_COMPACTION_LAG,
     RETENTION_TIERING,
     RETENTION_HOLD_MS,
     RETENTION_HISTORY_MS,
@@ -45,9 +46,10 @@ struct record_loss {
     struct topic_loss *topics; /* One for each topic of the snapshot. */
     int64_t records;           /* Without those of the unknown partitions. */
     int unknown_partitions;
-    int64_t local_bytes; /* Of all replicas. */
+    bool may_omit_topics; /* A default also applies to the topics that ACLs hide. */
+    int64_t local_bytes;  /* Of all replicas. */
     int64_t remote_bytes;
-    bool compacts; /* `records` includes all records of a topic that becomes compacted. */
+    bool compacts; /* `records` includes all records of a topic that is compacted sooner. */
 };
 
 /* Allocates the result in `arena`. Retention is evaluated as of `now_ms`. */

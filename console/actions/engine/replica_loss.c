@@ -2,6 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
+#include "console/model/config_value.h"
 
 /* A partition after the change. */
 struct remainder {
@@ -179,10 +180,41 @@ static void describe_unregistration(struct action_plan *plan, const struct model
     consequences_add_figure(plan, "deleted_copies", m->security.restricted ? MODEL_UNKNOWN : 0);
 }
 
+/* The controller elects leaders for the offline partitions once a setting allows it to. */
+static void review_unclean_setting(struct action_plan *plan, const struct action_spec *spec,
+                                   const struct model *m)
+{
+    int64_t offline = 0;
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        if (e->type != EFFECT_CHANGES_SETTING ||
+            !str_equal(e->key, "unclean.leader.election.enable") ||
+            config_value_equal(e->old_value, "true") || !config_value_equal(e->new_value, "true")) {
+            continue;
+        }
+        const struct model_topic *t = e->topic != NULL ? model_find_topic(m, e->topic) : NULL;
+        if (t == NULL) {
+            offline = model_count(m).offline;
+            break;
+        }
+        offline += ARRAY_SUM(int64_t, p, t->partitions, t->partition_count,
+                             model_partition_fault(p) == MODEL_OFFLINE);
+    }
+    if (offline > 0) {
+        text_add(consequences_add_line(plan, "at risk"),
+                 "an unknown number of records in %s offline partition%s; `barnabas partition "
+                 "elect-unclean --dry-run` compares the logs",
+                 TEXT_COUNT(offline), text_plural(offline));
+        plan->undo_limit =
+            text_or(plan->undo_limit, "for the setting, but lost records do not return");
+        consequences_require_confirmation(plan, spec);
+    }
+}
+
 void replica_loss_review(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m)
 {
     struct tally tally = count_copies(plan, m);
+    review_unclean_setting(plan, spec, m);
     if (tally.deleted_copies > 0) {
         describe_deletions(plan, &tally);
     }

@@ -2,7 +2,8 @@
  * and those that remain against min.insync.replicas or the quorum's majority.
  *
  * It reads the plan's reassignments from its rows, so their kinds declare nothing. It asks for a
- * typed confirmation if a partition ends with fewer replicas than it has. */
+ * typed confirmation if a partition ends with fewer replicas than it has, or if a setting allows
+ * the unclean election of a partition that is offline. */
 #pragma once
 
 #include "console/actions/engine/action.h"

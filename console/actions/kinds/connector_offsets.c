@@ -4,6 +4,7 @@
  * JSON objects. They are compared with sorted keys, but the worker finds a partition by its text,
  * so requests and the journal keep the key order in which the worker lists it. */
 #include "console/actions/engine/action_rest.h"
+#include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
@@ -139,6 +140,12 @@ static void query(struct action_query *q, UNUSED const struct action_spec *spec,
     connector_query_with(q, query_offsets);
 }
 
+static bool reads_this_cluster(const struct connector *c, const struct model *m)
+{
+    return c->is_sink && str_equal(JSON_TEXT(c->worker, "kafka_cluster_id"), m->cluster_id) &&
+           JSON_TEXT(c->config, "consumer.override.bootstrap.servers") == NULL;
+}
+
 /* The worker accepts any offset of any topic, so this checks it, and resolves earliest and latest.
  * Returns true if it has refused the plan. */
 static bool refuse_sink_offset(struct action_plan *plan, const struct connector *c,
@@ -156,8 +163,7 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
     if (c->live.has_topics && !connector_uses_topic(&c->live, topic)) {
         return CONNECTOR_REFUSE(plan, "The connector does not read topic %s.", topic);
     }
-    if (!str_equal(JSON_TEXT(c->worker, "kafka_cluster_id"), m->cluster_id) ||
-        JSON_TEXT(c->config, "consumer.override.bootstrap.servers") != NULL) {
+    if (!reads_this_cluster(c, m)) {
         text_format(plan->notice,
                     "The connector may read another Kafka cluster, so the offsets %s.",
                     is_number ? "were not checked" : "must be numbers");
@@ -242,6 +248,21 @@ static bool add_arguments(struct action_plan *plan, const struct action_spec *sp
     return false;
 }
 
+/* The offsets of a source or of another cluster get no topic, so their figures are unknown. */
+static void declare_effects(struct action_plan *plan, const struct connector *c,
+                            const struct model *m)
+{
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        char topic[ACTION_TOPIC_BYTES] = "";
+        struct effect e = {EFFECT_MOVES_OFFSET, topic, .from = MODEL_NONE, .to = MODEL_NONE};
+        if (reads_this_cluster(c, m) && parse_sink_partition(row->topic, topic, &e.partition)) {
+            e.from = row->from_text != NULL ? strtoll(row->from_text, NULL, 10) : MODEL_NONE;
+            e.to = row->to_text != NULL ? strtoll(row->to_text, NULL, 10) : MODEL_NONE;
+        }
+        consequences_declare(plan, e);
+    }
+}
+
 static bool plan_offsets(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m, struct err_text *text)
 {
@@ -289,6 +310,7 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
         plan->irreversible = "the offsets have secrets, which the journal does not keep";
         text_format(plan->confirm_name, "%s", c->name);
     }
+    declare_effects(plan, c, m);
     /* DELETE would also hide the partitions that were left out. */
     json_auto_t *body =
         resets && plan->omission_count == 0 ? NULL : json_pack("{sO}", "offsets", list);
@@ -296,9 +318,9 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-ACTION_KIND(action_connector_offsets) = {
-    CONNECTOR_OPS("offsets"), .parse = parse,       .poll_scope = poll_scope,
-    .query = query,           .plan = plan_offsets, .undo = connector_undo};
+ACTION_KIND(action_connector_offsets) = {CONNECTOR_OPS("offsets"), .parse = parse,
+                                         .poll_scope = poll_scope, .query = query,
+                                         .plan = plan_offsets,     .undo = connector_undo};
 
 const struct action_ops action_connector_reset = {CONNECTOR_OPS("offsets"), .query = query,
                                                   .plan = plan_offsets, .undo = connector_undo};

@@ -324,8 +324,9 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
             }
         }
     }
-    text_add(out, "%s%s record%s on live replicas", discarded > 0 ? "at least " : "",
-             TEXT_COUNT(discarded), text_plural(discarded));
+    /* Even if every replica is live, the last leader may have lost a part of its log. */
+    text_add(out, "an unknown number of records, including %s%s on live replicas",
+             discarded > 0 ? "at least " : "", TEXT_COUNT(discarded));
     text_add(out, "%s", count_loads(plan) > 0 ? ", and any that were not backed up" : "");
     if (elects_offline_log) {
         text_add(out, ", %s in the new leader's offline log, whose disk may only be unmounted",
@@ -353,6 +354,7 @@ static void declare_effects(struct action_plan *plan)
             PLAN_EFFECT(plan, EFFECT_USES_TOPIC, .topic = row->topic);
         }
     }
+    consequences_add_figure(plan, "records", MODEL_UNKNOWN);
     consequences_add_figure(plan, "discarded_records", discarded);
 }
 
