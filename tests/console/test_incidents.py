@@ -276,7 +276,7 @@ INCIDENTS = [
     (unread_records_deleted, 'notice', 'group late lost unread records to deletion'),
     (client_flooding, 'notice', r'client crawler \(ANONYMOUS at 127.0.0.1\) floods broker 1: \S+ requests/s'),
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
-    (broker_hung, 'warning', 'broker 1 is (down|not responding)'),
+    (broker_hung, 'warning', 'broker 1 is (fenced and )?not responding'),
     (follower_lagging, 'warning', 'broker 2 has lagging replicas: 1 partition under-replicated'),
     (broker_mostly_frozen, 'warning', r'broker \d was unresponsive for [\d.]+ s of the last 20 s'),
     (disk_low, 'warning', 'broker 3 is low on disk space'),

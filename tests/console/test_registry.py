@@ -175,7 +175,7 @@ class Karapace(RegistryTest):
 
             console.expect(b'overview')
             see('3', self.topic)
-            see('/%s\rI' % self.topic, 'BACKWARD')
+            see('/%s\raschemas\r' % self.topic, 'BACKWARD')
             see('\r', 'AVRO')
             os.write(console.fd, ('+%s %s\r' % (self.subject, self.file(record(a='int', note='string')))).encode())
             console.expect(b'compatible')

@@ -74,6 +74,7 @@ class ConsoleOnAMock(unittest.TestCase):
             for view in VIEWS:
                 # Like Apache Kafka, the mock does not report its clients. The user may not describe the topic "audit".
                 gap = {'clients': '^barnabas: not checked: Only barnabasd reports.*\n$',
+                       'events': '^barnabas: not checked: there is no history from nodes 1, 2, 3: .*\n$',
                        **dict.fromkeys(('overview', 'topics', 'partitions'), '^barnabas: not checked: .*AUTHORIZATION_FAILED\n$')}.get(view, '^$')
                 status, table, errors = once(mock, view)
                 self.assertEqual(status, 0, view)

@@ -1,5 +1,5 @@
 # The records of a node's history file (broker/history/file.h). DescribeHistory explains most fields.
-data history_stored_event versions 0 flexible 0-
+data history_stored_event versions 0 flexible 0- key 20031
   sequence int64 0-
   time_ms int64 0-
   kind int16 0-
@@ -15,7 +15,7 @@ data history_stored_event versions 0 flexible 0-
   source int32 0-  # A hash of the principal or statement whose share of the budget the event uses.
   loss int64 0-  # The number of the loss, or 0 if the event needs no acknowledgement.
 # Each write ends with this record, and the last intact one is valid.
-data history_stored_state versions 0 flexible 0-
+data history_stored_state versions 0 flexible 0- key 20032
   begins_ms int64 0-
   dropped_until_ms int64 0-
   alive_ms int64 0-
