@@ -91,13 +91,14 @@ class DiskFull(Disk, unittest.TestCase):
     def stay_full(self):
         """Checks that a full disk acknowledges no new records and still serves the acknowledged ones."""
         time.sleep(2)
-        stuck = self.acked()
+        stuck, stored = self.acked(), self.stored()
         end = time.monotonic() + FULL_SECONDS
         while time.monotonic() < end:
             self.check_acked_records(stuck)
             time.sleep(1)
-        self.assertEqual(len(self.acked()), len(stuck), 'records were acknowledged on a full disk')
-        return len(stuck)
+        acked = self.acked()  # The producer may learn late of a record that was stored before the disk filled.
+        self.assertEqual(set(acked).difference(*stored), set(), 'records were acknowledged on a full disk')
+        return len(acked)
 
     @pytest.mark.slow
     def test_filled_and_freed(self):
