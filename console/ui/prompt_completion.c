@@ -36,7 +36,7 @@ struct context {
 /* A word says more about a short help text than about a long one. */
 static int rank_of(enum name_match match, enum kind kind, const char *help)
 {
-    int length = match == NAME_MATCH_HELP ? (int)strnlen(help, TEXT_MAX - 1) : 0;
+    int length = match == NAME_MATCH_HELP ? (int)MIN(strlen(help), (size_t)TEXT_MAX - 1) : 0;
     return ((int)match * KIND_COUNT + (int)kind) * TEXT_MAX + length;
 }
 
