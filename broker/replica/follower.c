@@ -112,6 +112,8 @@ static bool has_only_unrepairable_damage_from(const struct log *log, int64_t off
 static void record_loss(const struct replica *replica, int64_t offset)
 {
     const struct log *log = replica->log;
+    /* A log without leader epochs is truncated before the replica starts to fetch. */
+    int32_t source = replica->following != NULL ? replica->following->source : replica->leader_id;
     bool is_committed = offset < replica->high_watermark;
     struct history_event event = {.kind = HISTORY_RECORDS_LOST,
                                   .object_type = HISTORY_OBJECT_TOPIC,
@@ -126,8 +128,8 @@ static void record_loss(const struct replica *replica, int64_t offset)
                        "broker %d discarded %" PRId64 " records of %s-%d (offsets %" PRId64
                        " to %" PRId64 ") that leader %d lacks; they are set aside in %s",
                        replica->manager->config.broker_id, event.count, replica->topic,
-                       replica->key.partition, offset, offset + event.count - 1,
-                       replica->following->source, log_dir_path(replica->dir));
+                       replica->key.partition, offset, offset + event.count - 1, source,
+                       log_dir_path(replica->dir));
     }
 }
 
