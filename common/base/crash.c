@@ -9,7 +9,6 @@
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "common/base/version.h"
@@ -119,7 +118,7 @@ static void on_fatal_signal(int number, siginfo_t *info, UNUSED void *context)
     set_handler(SIGALRM, end_process);
     alarm(REPORT_TIMEOUT_S);
     char thread[16] = "";
-    prctl(PR_GET_NAME, thread);
+    pthread_getname_np(pthread_self(), thread, sizeof thread);
     print_line("%s %s crashed: SIG%s in thread %s; build id %s", crash.program, version_string(),
                sigabbrev_np(number), thread, crash.build_id);
     if (abort_message != NULL) {
