@@ -220,6 +220,7 @@ static void on_trim_due(struct env_timer *timer)
         buf_pool_set_limit(os->free_buffer_bytes);
     }
     os->trim_cpu_ms = used_ms;
+    os_workers_trim(os);
     env_timer_after(&os->env, timer, OS_TRIM_EVERY_MS);
 }
 

@@ -33,13 +33,16 @@ struct os_thread_pool {
     enum env_worker worker;
     int niceness;
     int64_t inline_max_us; /* Short jobs run inline while their queue's mean time is below this. */
-    pthread_t *threads;    /* Only the event loop uses this array. */
-    size_t started;
+    pthread_t *threads;    /* The threads not yet joined. Only the event loop uses this array. */
+    size_t thread_count;
     size_t thread_capacity;
     pthread_mutex_t lock;
     pthread_cond_t work;
     unsigned size; /* The number of jobs that may run at once. Only the event loop changes it. */
     unsigned running_count;
+    unsigned peak_count;      /* The highest running_count since os_workers_trim(). */
+    unsigned live_count;      /* The threads that are starting or serving the pool. */
+    unsigned surplus_count;   /* The number of threads that should exit when they are idle. */
     struct list ready_queues; /* Queues that have a waiting job and no running job. */
     unsigned idle_count;      /* The number of threads waiting for work. */
     unsigned signalled_count; /* Idle threads that were signalled but have not woken yet. */
@@ -179,6 +182,8 @@ void os_turn_monitor_check(struct os *os, int64_t start_us);
 
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */
+/* Ends the threads that no job has needed since the previous call, except for one in each pool. */
+void os_workers_trim(struct os *os);
 void os_workers_deliver(struct os *os);
 void os_wake_loop(const struct os *os); /* Thread-safe. */
 void os_job_run(struct os *os, struct env_job *job);

@@ -1,4 +1,5 @@
 /* Worker thread pools. Each log directory has its own, and their threads start on demand.
+ * Threads that a whole interval of os_workers_trim() has not needed exit.
  *
  * Each job belongs to a serial queue, which runs one job at a time. A pool's threads serve the
  * ready queues round-robin. A completed job is added to the shared done list before its queue runs
@@ -58,9 +59,9 @@ static const struct {
 } pool_specs[OS_POOLS] = {
     [ENV_WORKER_META] = {"meta", 1, 0, 0, 0},
     /* A write needs the CPU on any thread. A sync mostly waits, so its limit is lower. */
-    [ENV_WORKER_APPEND] = {"append", 2, 2000, 0, 0},
-    [ENV_WORKER_COMMIT] = {"commit", 2, 700, 0, 0},
-    [ENV_WORKER_READ] = {"read", 2, 0, 0, 0},
+    [ENV_WORKER_APPEND] = {"append", 0, 2000, 0, 0},
+    [ENV_WORKER_COMMIT] = {"commit", 16, 700, 0, 0},
+    [ENV_WORKER_READ] = {"read", 16, 0, 0, 0},
     [ENV_WORKER_BULK] = {"bulk", 0, 0, 0, 0},
     [ENV_WORKER_CPU] = {"cpu", 0, 0, 0, 0},
     [ENV_WORKER_HTTP] = {"http", 2, 0, 0, 0},
@@ -153,6 +154,7 @@ static void run_one(struct os_thread_pool *pool)
     struct env_job *job = CONTAINER_OF(node, struct env_job, node);
     queue->running = true;
     pool->running_count++;
+    pool->peak_count = MAX(pool->peak_count, pool->running_count);
     pthread_mutex_unlock(&pool->lock);
 
     os_job_run(pool->os, job);
@@ -183,17 +185,20 @@ static void *worker_main(void *arg)
     }
     pthread_mutex_lock(&pool->lock);
     for (;;) {
-        while (!can_start_job(pool) && !pool->stopping) {
+        while (!can_start_job(pool) && !pool->stopping && pool->surplus_count == 0) {
             pool->idle_count++;
             pthread_cond_wait(&pool->work, &pool->lock);
             pool->idle_count--;
             pool->signalled_count -= pool->signalled_count > 0;
         }
-        if (list_empty(&pool->ready_queues)) {
+        if (!can_start_job(pool)) {
             break;
         }
         run_one(pool);
     }
+    pool->surplus_count -= pool->surplus_count > 0;
+    pool->live_count--;
+    ASSERT(pool->live_count > 0 || pool->stopping);
     pthread_mutex_unlock(&pool->lock);
     os_http_close_connections();
     return NULL;
@@ -204,7 +209,7 @@ static int start_thread(struct os_thread_pool *pool)
     pthread_t thread;
     int rc = os_start_thread(&thread, pool->name, worker_main, pool);
     if (rc == 0) {
-        *MEM_PUSH(pool->threads, pool->started, pool->thread_capacity) = thread;
+        *MEM_PUSH(pool->threads, pool->thread_count, pool->thread_capacity) = thread;
         if (pool_specs[pool->worker].descriptors > 0) {
             pool->os->env.conn_count += pool_specs[pool->worker].descriptors;
         }
@@ -240,6 +245,8 @@ static void wake_worker(struct os_thread_pool *pool)
     bool has_idle_thread = pool->idle_count > 0;
     bool enough = pool->idle_count > pool->signalled_count;
     pool->signalled_count += has_work && enough;
+    bool grows = has_work && !enough && pool->live_count < pool->size;
+    pool->live_count += grows;
     pthread_mutex_unlock(&pool->lock);
 
     if (has_work && has_idle_thread) {
@@ -247,11 +254,11 @@ static void wake_worker(struct os_thread_pool *pool)
          * is pending, because some C libraries can lose one. */
         pthread_cond_signal(&pool->work);
     }
-    if (has_work && !enough && pool->started < pool->size && start_thread(pool) != 0 &&
-        pool->started == 0) {
-        /* No worker thread could be started, so run the jobs on the event loop. */
+    if (grows && start_thread(pool) != 0) {
         pthread_mutex_lock(&pool->lock);
-        while (!list_empty(&pool->ready_queues)) {
+        pool->live_count--;
+        /* If the pool has no thread at all, the event loop runs the jobs. */
+        while (pool->live_count == 0 && !list_empty(&pool->ready_queues)) {
             run_one(pool);
         }
         pthread_mutex_unlock(&pool->lock);
@@ -331,6 +338,34 @@ static void pools_init(struct os *os, struct os_thread_pool *pools, int count, c
     }
 }
 
+static void pools_trim(struct os_thread_pool *pools, int count)
+{
+    FOR_EACH_MUTABLE(pool, pools, count) {
+        for (size_t t = pool->thread_count; t-- > 0;) {
+            if (pthread_tryjoin_np(pool->threads[t], NULL) == 0) {
+                pool->threads[t] = pool->threads[--pool->thread_count];
+            }
+        }
+        pthread_mutex_lock(&pool->lock);
+        unsigned needed = MAX(pool->peak_count, 1U);
+        pool->peak_count = pool->running_count;
+        /* The object store's threads stay, because they keep their connections for reuse. */
+        if (pool->live_count > needed && pool_specs[pool->worker].descriptors == 0) {
+            pool->surplus_count = pool->live_count - needed;
+            pthread_cond_broadcast(&pool->work);
+        }
+        pthread_mutex_unlock(&pool->lock);
+    }
+}
+
+void os_workers_trim(struct os *os)
+{
+    pools_trim(os->pools, OS_POOLS);
+    LIST_FOREACH_ENTRY(disk, &os->disks, struct os_disk, node) {
+        pools_trim(disk->pools, ENV_WORKERS);
+    }
+}
+
 static void pools_end(struct os_thread_pool *pools, int count)
 {
     FOR_EACH_MUTABLE(pool, pools, count) {
@@ -338,7 +373,7 @@ static void pools_end(struct os_thread_pool *pools, int count)
         pool->stopping = true;
         pthread_cond_broadcast(&pool->work);
         pthread_mutex_unlock(&pool->lock);
-        for (size_t t = 0; t < pool->started; t++) {
+        for (size_t t = 0; t < pool->thread_count; t++) {
             pthread_join(pool->threads[t], NULL);
         }
         ASSERT(list_empty(&pool->ready_queues));
@@ -383,8 +418,12 @@ void os_set_threads(struct env *env, enum env_worker worker, const char *dir_pat
 {
     struct os_thread_pool *pool = find_pool(env, worker, dir_path);
     pthread_mutex_lock(&pool->lock);
+    unsigned old_size = pool->size;
     pool->size = threads > 0 ? (unsigned)threads : default_pool_size();
     pthread_mutex_unlock(&pool->lock);
+    for (unsigned i = old_size; i < pool->size; i++) {
+        wake_worker(pool);
+    }
 }
 
 void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job)

@@ -260,7 +260,7 @@ class HungDisk(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(12) as pool:
             writes = [pool.submit(produce, p) for p in hung]
             reads = [pool.submit(fetch, p) for p in hung]
-            wait('the read threads hang', lambda: b.thread_count('bnb-read-1') == 2, b.log)
+            wait('the read threads hang', lambda: b.thread_count('bnb-read-1') >= 2, b.log)
             self.assertEqual([(produce(p), fetch(p)) for p in healthy], [((NONE, 2), len(batch))] * 6)
             self.assertFalse(any(future.done() for future in writes + reads))
             b.repair()

@@ -12,8 +12,10 @@
 #include <unistd.h>
 
 #include "broker/os/os.h"
+#include "broker/os/os_internal.h"
+#include "tests/unit/os/thread_count.h"
 
-enum { TIMEOUT_S = 120, KINDS = 5, HUNG_PER_KIND = 10, JOBS = KINDS * (HUNG_PER_KIND + 1) };
+enum { TIMEOUT_S = 120, KINDS = 5, HUNG_PER_KIND = 17, JOBS = KINDS * (HUNG_PER_KIND + 1) };
 
 static struct {
     struct os *os;
@@ -187,6 +189,34 @@ static void the_number_of_bulk_threads_can_be_raised(void **state)
     os_run(fx.os);
 }
 
+static void hang_sync_threads(int count)
+{
+    fx.released = false;
+    for (int i = 0; i < count; i++) {
+        submit("/disk", ENV_WORKER_COMMIT, hang);
+    }
+    while (fx.started < fx.submitted) {
+        usleep(1000);
+    }
+}
+
+static void a_pool_grows_and_shrinks_with_the_demand(void **state)
+{
+    (void)state;
+    fx.os->inline_jobs = false;
+    for (int round = 0; round < 3; round++) {
+        hang_sync_threads(16);
+        os_workers_trim(fx.os);
+        fx.released = true;
+        while (worker_threads() != 1) {
+            os_workers_trim(fx.os);
+            usleep(1000);
+        }
+    }
+    os_run(fx.os);
+    assert_int_equal(fx.completed, 3 * 16);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -197,6 +227,7 @@ int main(void)
         TEST(a_slow_queue_uses_its_thread_until_it_is_fast_again),
         TEST(the_loop_changes_threads_repeatedly),
         TEST(the_number_of_bulk_threads_can_be_raised),
+        TEST(a_pool_grows_and_shrinks_with_the_demand),
     };
     alarm(TIMEOUT_S);
     return cmocka_run_group_tests(tests, NULL, NULL);
