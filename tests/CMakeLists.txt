@@ -49,7 +49,7 @@ function(exhaustive_test name)
 endfunction()
 
 # Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.
-foreach(dir support unit broker real_and_simulated_io sim fuzz bench/log
+foreach(dir support unit broker real_and_simulated_io sim fuzz bench/cloud bench/log
     bench/failover bench/placement bench/suite integration console service lint)
   set(CMAKE_DIRECTORY_LABELS ${dir})
   add_subdirectory(${dir})

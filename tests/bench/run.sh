@@ -14,9 +14,14 @@ if [ "${1:-}" = faults ]; then
 fi
 
 package=suite targets='barnabasd' baselines='--baseline=e036bfd --sync-baseline=048d64cc' output=build/bench
+programs='bench_client bench_floor' packages=python3-matplotlib
 if [ "${1:-}" = scale ]; then
     shift
     package=scale targets='barnabasd barnabas' baselines='--baseline=62735d98' output=build/bench/scale
+elif [ "${1:-}" = cloud ]; then
+    shift
+    package=cloud baselines='' output=build/bench/cloud
+    programs='bench_load bench_delay_proxy bench_device_model network_fault_injector' packages=libfuse3-dev
 fi
 
 case " $* " in
@@ -27,9 +32,9 @@ case " $* " in
     python3 -B -m tests.support.downloads kafka >/dev/null
     ;;
 esac
-packages_need $PACKAGES_BUILD $PACKAGES_TEST python3-matplotlib
+packages_need $PACKAGES_BUILD $PACKAGES_TEST $packages
 cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
-cmake --build --preset release --target $targets bench_client bench_floor
+cmake --build --preset release --target $targets $programs
 
 if [[ " $*" != *' --baseline'[\ =]* ]]; then
     for pair in $baselines; do

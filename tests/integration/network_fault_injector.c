@@ -1,7 +1,7 @@
 /* A user-space Ethernet switch that injects faults between network namespaces. It replaces tc
  * netem, which some kernels lack, and can block traffic between a single pair of ports.
  *
- *   network_fault_injector INTERFACE...
+ *   network_fault_injector [--offload] INTERFACE...
  *
  * Each interface is a port, numbered from 0. A line on stdin configures one direction of a link,
  * and is echoed on stdout once it is in effect:
@@ -10,10 +10,14 @@
  *
  * LOSS is a percentage. DELAY and JITTER (a random extra delay) are in milliseconds. Frames on a
  * link are never reordered. The switch learns MAC addresses from incoming frames, and exits when
- * stdin closes. */
+ * stdin closes.
+ *
+ * With --offload, the interfaces may use segmentation and checksum offload. A frame then holds many
+ * TCP segments, which are delayed or lost together. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/if_packet.h>
+#include <linux/virtio_net.h>
 #include <net/ethernet.h>
 #include <net/if.h>
 #include <poll.h>
@@ -26,7 +30,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PORTS_MAX = 8, FRAME_BYTES = 65536, QUEUE_FRAMES = 10000, BURST = 64 };
+enum { PORTS_MAX = 8, FRAME_BYTES = 128 << 10, QUEUE_FRAMES = 10000, BURST = 64 };
 
 struct frame {
     STAILQ_ENTRY(frame) next;
@@ -48,6 +52,7 @@ static int sockets[PORTS_MAX];
 static unsigned char addresses[PORTS_MAX][ETH_ALEN];
 static struct link links[PORTS_MAX][PORTS_MAX];
 static int port_count;
+static size_t offload_header_bytes; /* These precede the Ethernet header of each frame. */
 
 static int64_t now_us(void)
 {
@@ -72,9 +77,13 @@ static int open_interface(const char *name)
 {
     int fd = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, htons(ETH_P_ALL));
     int yes = 1;
-    int buffer_bytes = 4 << 20;
+    int buffer_bytes = offload_header_bytes > 0 ? 64 << 20 : 4 << 20;
     if (fd < 0 || setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof yes) != 0) {
         fail("open a packet socket for", name);
+    }
+    if (offload_header_bytes > 0 &&
+        setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &yes, sizeof yes) != 0) {
+        fail("enable offload on", name);
     }
     setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
     setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof buffer_bytes);
@@ -124,9 +133,10 @@ static void forward_frame(int from, int to, const unsigned char *bytes, size_t s
 
 static void route_frame(int from, const unsigned char *bytes, size_t size)
 {
-    memcpy(addresses[from], bytes + ETH_ALEN, ETH_ALEN);
+    const unsigned char *header = bytes + offload_header_bytes;
+    memcpy(addresses[from], header + ETH_ALEN, ETH_ALEN);
     int to = 0;
-    while (to < port_count && (bytes[0] & 1 || memcmp(addresses[to], bytes, ETH_ALEN) != 0)) {
+    while (to < port_count && (header[0] & 1 || memcmp(addresses[to], header, ETH_ALEN) != 0)) {
         to++;
     }
     if (to < port_count) {
@@ -151,7 +161,7 @@ static void receive(int from)
         if (size < 0) {
             return;
         }
-        if (size >= (ssize_t)sizeof(struct ether_header)) {
+        if (size >= (ssize_t)(offload_header_bytes + sizeof(struct ether_header))) {
             route_frame(from, bytes, (size_t)size);
         }
     }
@@ -218,8 +228,14 @@ static int read_commands(void)
 
 int main(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "--offload") == 0) {
+        offload_header_bytes = sizeof(struct virtio_net_hdr);
+        argc--;
+        argv++;
+    }
     if (argc < 2 || argc - 1 > PORTS_MAX) {
-        fprintf(stderr, "usage: network_fault_injector INTERFACE... (at most %d interfaces)\n",
+        fprintf(stderr,
+                "usage: network_fault_injector [--offload] INTERFACE... (at most %d interfaces)\n",
                 PORTS_MAX);
         return 2;
     }

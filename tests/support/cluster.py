@@ -292,14 +292,15 @@ class Cluster:
 
     controllers   The number of nodes that are also controllers; by default all.
     own_hosts     Runs each node on its own host of a new Network, `network`.
+    large_frames  The option of that Network.
     node_options  The options of each Broker: software, own_clock and disk_bytes.
     """
     broker_type = Broker  # A test may add its own methods to the nodes.
     client_settings = ()  # KEY=VALUE settings for kcat and other librdkafka clients.
     console_options = ()
 
-    def __init__(self, count, *settings, controllers=None, own_hosts=False, **node_options):
-        self.network = Network(count) if own_hosts else None
+    def __init__(self, count, *settings, controllers=None, own_hosts=False, large_frames=False, **node_options):
+        self.network = Network(count, large_frames) if own_hosts else None
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
         self.brokers = []
         for node_id in range(1, count + 1):

@@ -73,9 +73,11 @@ class Network:
     hosts[N] is on port N, and has the name nodeN.test and the address 10.77.0.(N+1). Every host resolves all names.
     Until close(), the calling thread and the threads and processes that it starts are on the port CLIENTS. They cannot reach
     the machine's network or its loopback interface.
+
+    With `large_frames`, the MTU is 9,000 and the switch forwards up to 64 KiB of TCP segments as one frame, which saves CPU time.
     """
 
-    def __init__(self, count):
+    def __init__(self, count, large_frames=False):
         need('unshare', 'nsenter', 'ip', 'hostname')
         need_namespaces()
         self.ports, self.hosts, self.cleanup = range(count + 1), {}, contextlib.ExitStack()
@@ -85,18 +87,21 @@ class Network:
         self.cleanup.callback(call_libc, 'setns', original.fileno(), CLONE_NEWNET)
         switch_host = self.cleanup.enter_context(contextlib.closing(Host('switch')))
         for port in self.ports:
-            self._connect(port, switch_host)
+            self._connect(port, switch_host, large_frames)
         self._publish_names()
         self.switch = self.cleanup.enter_context(subprocess.Popen(
-            [*switch_host.prefix, NETWORK_FAULT_INJECTOR, *('p%d' % port for port in self.ports)],
+            [*switch_host.prefix, NETWORK_FAULT_INJECTOR, *(['--offload'] if large_frames else []), *('p%d' % port for port in self.ports)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
         assert self.switch.stdout.readline() == 'ready\n'
 
-    def _connect(self, port, switch_host):
+    def _connect(self, port, switch_host, large_frames):
         host_end, switch_end = 'e%d' % port, 'p%d' % port
         run('ip', 'link', 'add', host_end, 'type', 'veth', 'peer', 'name', switch_end)
-        disable_offload(host_end)
-        disable_offload(switch_end)
+        for end in host_end, switch_end:
+            if large_frames:
+                run('ip', 'link', 'set', end, 'mtu', '9000')
+            else:
+                disable_offload(end)
         run('ip', 'link', 'set', switch_end, 'netns', str(switch_host.process.pid))
         switch_host.run('ip', 'link', 'set', switch_end, 'up')
         run_there = run

@@ -1,0 +1,8 @@
+# The programs that `tests/bench/run.sh cloud` uses. They are built with the tests, but ctest does not run them.
+program(bench_load SOURCES load.c load_requests.c USES test_rng wire base)
+program(bench_delay_proxy SOURCES delay_proxy.c USES base)
+# Only the benchmark needs libfuse, so only its script installs it.
+pkg_check_modules(FUSE QUIET IMPORTED_TARGET fuse3)
+if(FUSE_FOUND)
+  program(bench_device_model SOURCES device_model.c USES base LINKS PkgConfig::FUSE)
+endif()

@@ -1,0 +1,60 @@
+"""Stores the samples as they arrive, and formats them as a Markdown table."""
+import json
+import statistics
+
+from tests.bench.cloud.rows import ROWS
+from tests.bench.suite.report import format_median, format_ratios, markdown, paired_ratios
+
+TITLES = {'baseline': 'Baseline', 'barnabas': 'Barnabas', 'kafka': 'Kafka', 'kafka-autotuned': 'Kafka, autotuned', 'kafka-sync': 'Kafka, syncing'}
+
+
+def verdict(figure, ratio, target):
+    if target is None:
+        return ''
+    bound, is_met = ('at least', ratio >= target) if figure.more_is_better else ('at most', ratio <= target)
+    return '%s %g: %s' % (bound, target, 'met' if is_met else '**missed**')
+
+
+def figure_cells(figure, file_system, values):
+    """`values` is {system: the figure's value in each run}."""
+    cells = {'Measure': figure.title, 'File system': file_system, 'Unit': figure.unit}
+    cells.update((title, format_median(values[system])) for system, title in TITLES.items() if system in values)
+    ours = values.get('barnabas')
+    if ours and 'baseline' in values:
+        cells['Barnabas / baseline'] = format_ratios(ours, values['baseline'])
+        cells['Target'] = verdict(figure, statistics.median(paired_ratios(ours, values['baseline'])), figure.target)
+    for system in values:
+        if ours and system.startswith('kafka'):
+            ratio = statistics.median(ours) / statistics.median(values[system])
+            outcome = verdict(figure, ratio, figure.kafka_target)
+            cells['Barnabas / ' + TITLES[system]] = '%.2f (%s)' % (ratio, outcome) if outcome else '%.2f' % ratio
+    return cells
+
+
+class Results:
+    """A series holds the runs of one system in one row on one file system. With `keep`, stored series stay until they are replaced."""
+
+    def __init__(self, directory, keep):
+        directory.mkdir(parents=True, exist_ok=True)
+        self.path = directory / 'results.json'
+        # {row: {file system: {system: [sample]}}}
+        self.series = json.loads(self.path.read_text()) if keep and self.path.exists() else {}
+        self.replaced = set()
+
+    def add(self, row, file_system, system, sample):
+        systems = self.series.setdefault(row, {}).setdefault(file_system, {})
+        if (row, system) not in self.replaced:
+            self.replaced.add((row, system))
+            systems[system] = []
+        systems[system].append(sample)
+        self.path.write_text(json.dumps(self.series, indent=1))
+        self.path.with_suffix('.md').write_text(self.table())
+
+    def table(self):
+        lines = []
+        for name, row in ROWS.items():
+            for file_system, systems in self.series.get(name, {}).items():
+                for key, figure in row.figures.items():
+                    values = {system: [sample[key] for sample in samples] for system, samples in systems.items()}
+                    lines.append(figure_cells(figure, file_system, values))
+        return markdown(lines) if lines else ''
