@@ -15,6 +15,7 @@
 #include "broker/service.h"
 #include "common/base/crash.h"
 #include "common/base/hash.h"
+#include "common/base/mem_cache.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
@@ -83,6 +84,7 @@ static void on_ready(void *ctx, struct broker *broker)
         print_banner(broker);
     }
     service_notify_ready(program->service);
+    mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
     broker_record_pauses(broker);
     self_check_start(broker, inspect_process);

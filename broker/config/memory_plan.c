@@ -35,7 +35,7 @@ static const struct planned_spec {
     [PLANNED_JOURNAL] = {"journal and disk buffers", PER_LOG_DIR, 2, 1, 2 * MIB, .max = 16 * MIB},
     [PLANNED_DECOMPRESSION] = {"decompression", ON_BROKER, 4, 1, 2 * MIB, .max = 128 * MIB},
     [PLANNED_CLIENTS] = {"clients", 0, 96, 1, 4 * MIB, .setting = "client.memory.max.bytes"},
-    /* malloc keeps twice as much as the pool of buffers. */
+    /* malloc and the cache of small blocks together keep twice as much as the pool of buffers. */
     [PLANNED_FREE_BUFFERS] = {"free buffers", AT_START, 8, 3, 256 * KIB, .max = 32 * MIB},
     /* Administrators may fill the backlog twice over. */
     [PLANNED_AUDIT_BACKLOG] = {"audit backlog", AT_START, 2, 2, 256 * KIB, .max = 16 * MIB},

@@ -9,6 +9,7 @@
 #include "broker/os/network_thread.h"
 
 #include "broker/os/mailbox.h"
+#include "common/base/mem_cache.h"
 #include "common/wire/frame.h"
 
 enum {
@@ -282,7 +283,9 @@ static void on_prepare(uv_prepare_t *prepare)
 
 static void *thread_main(void *loop)
 {
+    mem_cache_attach();
     uv_run(loop, UV_RUN_DEFAULT);
+    mem_cache_detach();
     return NULL;
 }
 

@@ -15,6 +15,7 @@
 #include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
 #include "broker/os/s3/s3_store.h"
+#include "common/base/mem_cache.h"
 
 #ifdef __SANITIZE_ADDRESS__
 enum { BUF_POOL_BYTES = 0 }; /* Reusing buffers would hide invalid accesses. */
@@ -214,6 +215,7 @@ static void on_trim_due(struct env_timer *timer)
 {
     struct os *os = CONTAINER_OF(timer, struct os, trim_timer);
     int64_t used_ms = clock_us(CLOCK_PROCESS_CPUTIME_ID) / 1000;
+    mem_cache_trim(); /* A busy node may have stopped using some sizes. */
     if (used_ms - os->trim_cpu_ms < OS_TRIM_EVERY_MS / 10) {
         buf_pool_set_limit(0);
         malloc_trim(0);
@@ -229,11 +231,13 @@ static void on_trim_due(struct env_timer *timer)
  * memory to the kernel instead. */
 void os_set_free_buffer_limit(struct os *os, size_t bytes)
 {
-    os->free_buffer_bytes = bytes;
+    size_t small_block_bytes = bytes / 2;
+    os->free_buffer_bytes = BUF_POOL_BYTES > 0 ? bytes : 0;
     mallopt(M_ARENA_MAX, 2);
-    mallopt(M_TRIM_THRESHOLD, 2 * (int)bytes);
+    mallopt(M_TRIM_THRESHOLD, (int)(2 * bytes - small_block_bytes));
     mallopt(M_MMAP_THRESHOLD, (int)bytes);
-    buf_pool_set_limit(bytes);
+    mem_cache_set_limit(small_block_bytes);
+    buf_pool_set_limit(os->free_buffer_bytes);
 }
 
 static void init_handles(struct os *os)
@@ -302,6 +306,7 @@ int os_run(struct os *os)
 {
     ASSERT(!os->drained);
     os->turns.read_at_us = 0; /* The work before the loop has delayed no client. */
+    mem_cache_attach();
     while (!os->drained) {
         uv_run(&os->loop, UV_RUN_ONCE);
         if (os_inline_is_enabled(os)) {
@@ -311,6 +316,7 @@ int os_run(struct os *os)
             os_inline_run(os);
         }
     }
+    mem_cache_detach();
     return os->code;
 }
 

@@ -49,8 +49,10 @@ void *arena_alloc(struct arena *a, size_t size_bytes)
 
 void *arena_array(struct arena *a, size_t count, size_t size_bytes)
 {
-    ASSERT(size_bytes == 0 || count <= SIZE_MAX / 2 / size_bytes);
-    return arena_alloc(a, count * size_bytes);
+    size_t total_bytes;
+    bool overflows = __builtin_mul_overflow(count, size_bytes, &total_bytes);
+    ASSERT(!overflows);
+    return arena_alloc(a, total_bytes);
 }
 
 void *arena_dup(struct arena *a, const void *data, size_t size_bytes)
