@@ -39,7 +39,7 @@ static bool is_handshake(int16_t key)
     return key == WIRE_API_VERSIONS || key == WIRE_SASL_HANDSHAKE || key == WIRE_SASL_AUTHENTICATE;
 }
 
-static struct token_bucket *bucket_of(struct request *request, enum quota_kind kind)
+static struct quota_bucket *bucket_of(struct request *request, enum quota_kind kind)
 {
     struct api_context *api = request->api;
     if (api->image == NULL || image_entry_count(api->image, IMAGE_QUOTA) == 0 ||
@@ -57,31 +57,31 @@ static struct token_bucket *bucket_of(struct request *request, enum quota_kind k
 }
 
 static void count_usage(const struct api_context *api, enum quota_kind kind,
-                        const struct token_bucket *bucket, struct quota_amounts amounts)
+                        const struct quota_bucket *bucket, struct quota_amounts amounts)
 {
     struct quota_holder holder = {.kind = (int)kind,
                                   .user = bucket->names[IMAGE_QUOTA_USER],
                                   .client_id = bucket->names[IMAGE_QUOTA_CLIENT_ID],
-                                  .limit = bucket->rate};
+                                  .limit = bucket->tokens.rate};
     quota_usage_add(api->counters, &holder, amounts, env_now_ms(api->env));
 }
 
 static void take_tokens(const struct api_context *api, enum quota_kind kind,
-                        struct token_bucket *bucket, double tokens)
+                        struct quota_bucket *bucket, double tokens)
 {
-    bucket->balance -= tokens;
+    token_bucket_take(&bucket->tokens, tokens);
     if (tokens > 0) {
         count_usage(api, kind, bucket, (struct quota_amounts){.tokens = tokens});
     }
 }
 
 static void report_starvation(const struct request *request, enum quota_kind kind,
-                              const struct token_bucket *bucket, const char *effect,
+                              const struct quota_bucket *bucket, const char *effect,
                               int64_t wait_ms)
 {
     if (kind != QUOTA_MUTATIONS && wait_ms > STARVATION_MS) {
         struct err_text detail;
-        err_set(&detail, "a quota of %.0f %s %lld s", bucket->rate, effect,
+        err_set(&detail, "a quota of %.0f %s %lld s", bucket->tokens.rate, effect,
                 (long long)(wait_ms / 1000));
         request_metrics_failure(
             request,
@@ -98,7 +98,7 @@ void throttling_check_batch_age(struct request *request, int64_t timestamp_ms)
     ASSERT(request->throttled_kinds != 0);
     enum quota_kind kind =
         request->throttled_kinds & 1u << QUOTA_PRODUCE ? QUOTA_PRODUCE : QUOTA_REQUEST_TIME;
-    const struct token_bucket *bucket = bucket_of(request, kind);
+    const struct quota_bucket *bucket = bucket_of(request, kind);
     int64_t now_ms = env_timestamp_ms(request->api->env);
     if (bucket != NULL && timestamp_ms >= now_ms - BATCH_AGE_MAX_MS && timestamp_ms < now_ms) {
         report_starvation(request, kind, bucket,
@@ -109,7 +109,7 @@ void throttling_check_batch_age(struct request *request, int64_t timestamp_ms)
 
 /* `bucket` is NULL if the quota is that of another node. */
 static void throttle(struct request *request, enum quota_kind kind,
-                     const struct token_bucket *bucket, int32_t delay_ms)
+                     const struct quota_bucket *bucket, int32_t delay_ms)
 {
     int64_t until_ms = env_now_ms(request->api->env) + delay_ms;
     if (delay_ms <= 0 || until_ms <= request->throttled_until_ms) {
@@ -123,8 +123,9 @@ static void throttle(struct request *request, enum quota_kind kind,
     client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
     request->throttled_total_ms += added_ms;
     if (bucket != NULL) {
-        report_starvation(request, kind, bucket, "delays a request for",
-                          MAX(request->throttled_total_ms, token_bucket_wait_ms(bucket, 0)));
+        report_starvation(
+            request, kind, bucket, "delays a request for",
+            MAX(request->throttled_total_ms, token_bucket_wait_ms(&bucket->tokens, 0)));
         count_usage(
             request->api, kind, bucket,
             (struct quota_amounts){.throttled_requests = !(request->throttled_kinds & 1u << kind),
@@ -138,12 +139,12 @@ static void throttle(struct request *request, enum quota_kind kind,
     }
 }
 
-static struct token_bucket *charge(struct request *request, enum quota_kind kind, double tokens)
+static struct quota_bucket *charge(struct request *request, enum quota_kind kind, double tokens)
 {
-    struct token_bucket *bucket = bucket_of(request, kind);
+    struct quota_bucket *bucket = bucket_of(request, kind);
     if (bucket != NULL) {
         take_tokens(request->api, kind, bucket, tokens);
-        int32_t delay_ms = token_bucket_wait_ms(bucket, 0);
+        int32_t delay_ms = token_bucket_wait_ms(&bucket->tokens, 0);
         bool capped = kind == QUOTA_REQUEST_TIME && delay_ms > CPU_THROTTLE_MAX_MS;
         throttle(request, kind, bucket, capped ? CPU_THROTTLE_MAX_MS : delay_ms);
     }
@@ -157,7 +158,7 @@ void throttling_charge(struct request *request, enum quota_kind kind, double tok
 
 /* Returns true, and throttles the client, if the quota is in debt or an earlier request waits for
  * it. Without that order, one connection could take the whole quota. */
-static bool waits_for(struct request *request, enum quota_kind kind, struct token_bucket *bucket)
+static bool waits_for(struct request *request, enum quota_kind kind, struct quota_bucket *bucket)
 {
     if (bucket == NULL) {
         return false;
@@ -165,7 +166,7 @@ static bool waits_for(struct request *request, enum quota_kind kind, struct toke
     int64_t now_ms = env_now_ms(request->api->env);
     bool is_first = now_ms >= bucket->reserved_until_ms ||
                     (request->quota_ticket != 0 && request->quota_ticket <= bucket->first_ticket);
-    if (is_first && bucket->balance >= 0) {
+    if (is_first && bucket->tokens.balance >= 0) {
         bucket->reserved_until_ms = 0;
         return false;
     }
@@ -173,8 +174,7 @@ static bool waits_for(struct request *request, enum quota_kind kind, struct toke
         request->quota_ticket = ++request->api->quota_tickets;
     }
     /* The wait is in steps, so that it ends soon after an operator has raised the quota. */
-    int32_t wait_ms = bucket->balance < 0 ? token_bucket_wait_ms(bucket, 0) : 1;
-    wait_ms = wait_ms < DEBT_RECHECK_MS ? wait_ms : DEBT_RECHECK_MS;
+    int32_t wait_ms = MAX(1, MIN(token_bucket_wait_ms(&bucket->tokens, 0), DEBT_RECHECK_MS));
     if (is_first) {
         bucket->first_ticket = request->quota_ticket;
         bucket->reserved_until_ms = now_ms + wait_ms + RESERVATION_MS;
@@ -186,7 +186,7 @@ static bool waits_for(struct request *request, enum quota_kind kind, struct toke
 bool throttling_admit(struct request *request)
 {
     bool has_waited = request->quota_ticket != 0;
-    struct token_bucket *cpu = bucket_of(request, QUOTA_REQUEST_TIME);
+    struct quota_bucket *cpu = bucket_of(request, QUOTA_REQUEST_TIME);
     bool waits = waits_for(request, QUOTA_REQUEST_TIME, cpu) ||
                  (request->header.api_key == WIRE_PRODUCE &&
                   waits_for(request, QUOTA_PRODUCE, bucket_of(request, QUOTA_PRODUCE)));
@@ -207,23 +207,22 @@ void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, 
     struct api_context *api = ctx;
     const char *names[IMAGE_QUOTA_TYPES] = {
         [IMAGE_QUOTA_USER] = user, [IMAGE_QUOTA_CLIENT_ID] = client_id};
-    struct token_bucket *bucket = client_quotas_bucket(api->quotas, api->image, QUOTA_REQUEST_TIME,
+    struct quota_bucket *bucket = client_quotas_bucket(api->quotas, api->image, QUOTA_REQUEST_TIME,
                                                        names, env_now_ms(api->env));
     if (bucket != NULL) {
         take_tokens(api, QUOTA_REQUEST_TIME, bucket, (double)cpu_us / CPU_US_PER_TOKEN);
-        double lowest = -bucket->rate * CPU_DEBT_MAX_SECONDS;
-        bucket->balance = bucket->balance > lowest ? bucket->balance : lowest;
+        token_bucket_limit_debt(&bucket->tokens, bucket->tokens.rate * CPU_DEBT_MAX_SECONDS);
     }
 }
 
 int32_t throttling_fetch_allowance(struct request *request)
 {
-    const struct token_bucket *bucket = bucket_of(request, QUOTA_FETCH);
+    const struct quota_bucket *bucket = bucket_of(request, QUOTA_FETCH);
     if (bucket == NULL) {
         return INT32_MAX;
     }
     /* Allowing one second of overdraft keeps each throttle short and the consumer's rate even. */
-    double bytes = bucket->balance < 0 ? 0 : bucket->balance + bucket->rate;
+    double bytes = bucket->tokens.balance < 0 ? 0 : bucket->tokens.balance + bucket->tokens.rate;
     return bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
 }
 
@@ -239,8 +238,8 @@ bool throttling_admit_mutation(struct request *request, int32_t partitions)
         charge(request, QUOTA_MUTATIONS, partitions);
         return true;
     }
-    struct token_bucket *bucket = charge(request, QUOTA_MUTATIONS, 0);
-    if (bucket == NULL || bucket->balance < 0) {
+    struct quota_bucket *bucket = charge(request, QUOTA_MUTATIONS, 0);
+    if (bucket == NULL || bucket->tokens.balance < 0) {
         return bucket == NULL;
     }
     take_tokens(request->api, QUOTA_MUTATIONS, bucket, partitions);

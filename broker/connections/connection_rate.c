@@ -12,7 +12,7 @@
 #include "broker/memory/budget.h"
 #include "common/wire/kafka_error.h"
 
-enum { MAX_DELAY_MS = 1000, RATE_DELAY_MAX_MS = 5000, WINDOW_MS = 1000, RESERVE_PERIOD_S = 10 };
+enum { MAX_DELAY_MS = 1000, RATE_DELAY_MAX_MS = 5000, RESERVE_PERIOD_S = 10 };
 
 static const char RATE_SETTING[] = "max.connection.creation.rate";
 
@@ -33,7 +33,7 @@ static void check_rate(const struct socket_server *server, struct token_bucket *
 {
     /* Kafka delays a connection by at most a second, so a rate of 0 means 1. */
     int32_t rate = MAX(settings_int(server->settings->values, key), 1);
-    token_bucket_refill(bucket, rate, WINDOW_MS, env_now_ms(server->env));
+    token_bucket_set_rate(bucket, rate, rate, env_now_ms(server->env));
     if (token_bucket_wait_ms(bucket, 1) > wait->delay_ms) {
         *wait = (struct rate_wait){token_bucket_wait_ms(bucket, 1), rate, key};
     }
@@ -79,12 +79,12 @@ int32_t connection_rate_admit(struct node_listener *listener, const struct env_p
 {
     struct socket_server *server = listener->server;
     const char *names[IMAGE_QUOTA_TYPES] = {[IMAGE_QUOTA_IP] = peer->host};
-    struct token_bucket *quota =
+    struct quota_bucket *quota =
         limits_clients(listener)
             ? client_quotas_bucket(server->api->quotas, server->api->image, QUOTA_CONNECTIONS,
                                    names, env_now_ms(server->env))
             : NULL;
-    int32_t delay_ms = quota != NULL ? token_bucket_wait_ms(quota, 1) : 0;
+    int32_t delay_ms = quota != NULL ? token_bucket_wait_ms(&quota->tokens, 1) : 0;
     *limit = quota_keys[QUOTA_CONNECTIONS];
     /* A rejected connection costs nothing, so one address cannot use up the broker's rate. */
     if (delay_ms > MAX_DELAY_MS) {
@@ -96,7 +96,7 @@ int32_t connection_rate_admit(struct node_listener *listener, const struct env_p
         return -1;
     }
     if (quota != NULL) {
-        quota->balance--;
+        token_bucket_take(&quota->tokens, 1);
     }
     return MAX(delay_ms, wait.delay_ms);
 }

@@ -4,6 +4,7 @@
 #include "broker/memory/budget.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
+#include "common/base/token_bucket.h"
 
 enum { WARNING_INTERVAL_MS = 30000, WARNINGS_PER_INTERVAL = 20 };
 /* However small the budget or the share is, a client can connect and read ordinary responses. */
@@ -82,8 +83,7 @@ struct memory_account {
     char *name;
     struct {
         bool is_needed;
-        double recent_bytes; /* A leaky bucket of the freed memory, as of updated_ms. */
-        int64_t updated_ms;
+        struct token_bucket recent; /* Its debt is the recently freed memory. */
         int64_t highest_refused_id;
         int64_t new_id_count;
         int64_t leaks_until_ms;
@@ -289,18 +289,17 @@ bool memory_claim_eviction(struct memory_account *account, int64_t bytes, int64_
     /* Evicting what lies beyond the limit admits no new producer, so it is not counted. */
     struct shared_limit_use after = {use.all - bytes, use.own - bytes, use.reserve_left + bytes};
     if (shared_limit_admits(pool->limit, after, bytes)) {
-        double periods = (double)(now_ms - account->eviction.updated_ms) / (double)expiration_ms;
-        double drained_bytes = periods * (double)pool->limit.share / EVICTION_RATE_DIVISOR;
-        double recent_bytes =
-            MAX(MIN(account->eviction.recent_bytes, (double)(burst_bytes + bytes)) - drained_bytes,
-                0.0);
+        struct token_bucket *recent = &account->eviction.recent;
+        double rate =
+            (double)pool->limit.share / EVICTION_RATE_DIVISOR * 1000 / (double)expiration_ms;
+        token_bucket_limit_debt(recent, (double)(burst_bytes + bytes));
+        token_bucket_set_rate(recent, rate, 0, now_ms);
         bool is_leaking = now_ms < account->eviction.leaks_until_ms;
-        if (recent_bytes >=
+        if (-recent->balance >=
             (double)(is_leaking ? burst_bytes / LEAKING_BURST_DIVISOR : burst_bytes)) {
             return false;
         }
-        account->eviction.recent_bytes = recent_bytes + (double)bytes;
-        account->eviction.updated_ms = now_ms;
+        token_bucket_take(recent, (double)bytes);
     }
     if (logger_limit_is_first(&account->eviction.warnings, now_ms, WARNING_INTERVAL_MS)) {
         env_info(env, "evicting idle producers of %.200s, which has reached its memory limit",

@@ -13,7 +13,7 @@
 #include "broker/quorum/quorum_internal.h"
 
 enum {
-    MS_PER_EPOCH = 100,
+    EPOCHS_PER_SECOND = 10,
     ALLOWANCE_AT_START = 10000000,
     ALLOWANCE_WITH_LEADER = 1000000,
     FREE_RESPONSE_EPOCH_MAX = 1 << 30,
@@ -22,17 +22,15 @@ enum {
 
 void quorum_epoch_limit_init(struct quorum *quorum)
 {
-    quorum->epoch_limit.empty_at_ms =
-        env_now_ms(quorum->env) - (int64_t)ALLOWANCE_AT_START * MS_PER_EPOCH;
+    token_bucket_set_rate(&quorum->epoch_limit.allowance, EPOCHS_PER_SECOND, ALLOWANCE_AT_START,
+                          env_now_ms(quorum->env));
 }
 
 void quorum_epoch_limit_poll(struct quorum *quorum)
 {
-    int64_t full_ms = env_now_ms(quorum->env) - (int64_t)ALLOWANCE_WITH_LEADER * MS_PER_EPOCH;
     bool has_leader = quorum->role == QUORUM_LEADER || quorum->follower.leader_alive;
-    if (has_leader && quorum->epoch_limit.empty_at_ms < full_ms) {
-        quorum->epoch_limit.empty_at_ms = full_ms;
-    }
+    token_bucket_set_rate(&quorum->epoch_limit.allowance, EPOCHS_PER_SECOND,
+                          has_leader ? ALLOWANCE_WITH_LEADER : INT32_MAX, env_now_ms(quorum->env));
 }
 
 bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_source source)
@@ -47,9 +45,8 @@ bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_
         return true;
     }
     quorum_epoch_limit_poll(quorum);
-    int64_t allowance = (now_ms - limit->empty_at_ms) / MS_PER_EPOCH;
-    if (epoch - free_max <= allowance && epoch < INT32_MAX) {
-        limit->empty_at_ms += (epoch - free_max) * MS_PER_EPOCH;
+    if ((double)(epoch - free_max) <= limit->allowance.balance && epoch < INT32_MAX) {
+        token_bucket_take(&limit->allowance, (double)(epoch - free_max));
         return true;
     }
     if (logger_limit_is_first(&limit->warning, now_ms, WARNING_INTERVAL_MS)) {

@@ -12,12 +12,13 @@
 #include "common/base/assert.h"
 #include "common/base/logger_limit.h"
 #include "common/base/mem.h"
+#include "common/base/token_bucket.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
 
 /* The allowance for increases of the epoch by other nodes (epoch_limit.c). */
 struct quorum_epoch_limit {
-    int64_t empty_at_ms; /* The allowance is what has accrued since this time. */
+    struct token_bucket allowance;
     struct logger_limit warning;
     struct logger_limit stranded_error;
 };

@@ -127,7 +127,7 @@ static void continue_copies(struct env_post *post)
 {
     struct replica_manager *manager = CONTAINER_OF(post, struct replica_manager, moves.copy_post);
     struct dir_moves *moves = &manager->moves;
-    int64_t step_bytes = moves->throttle.rate / THROTTLED_STEPS_PER_SECOND;
+    int64_t step_bytes = (int64_t)(moves->throttle.rate / THROTTLED_STEPS_PER_SECOND);
     step_bytes = step_bytes < LOG_MOVE_STEP_MAX_BYTES ? step_bytes : LOG_MOVE_STEP_MAX_BYTES;
     int slots =
         throttle_exceeded(&moves->throttle, env_now_ms(manager->env)) ? 0 : manager->dir_count;

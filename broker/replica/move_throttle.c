@@ -42,14 +42,14 @@ static int find_bucket(const struct move_throttle *throttle, int64_t rate)
     return idlest;
 }
 
-int32_t move_throttle_delay_ms(const struct move_throttle *throttle, int64_t rate, int64_t now_ms)
+int32_t move_throttle_delay_ms(struct move_throttle *throttle, int64_t rate, int64_t now_ms)
 {
     if (rate == 0) {
         return 0;
     }
-    const struct move_bucket *bucket = &throttle->buckets[find_bucket(throttle, rate)];
-    double delay_ms = bucket->rate == rate ? bucket->repaid_ms - (double)now_ms : 0;
-    return delay_ms < 0 ? 0 : delay_ms < DELAY_MAX_MS ? (int32_t)delay_ms : DELAY_MAX_MS;
+    struct move_bucket *own = &throttle->buckets[find_bucket(throttle, rate)];
+    int32_t delay_ms = own->rate == rate ? token_bucket_charge(&own->bytes, 0, now_ms) : 0;
+    return MIN(delay_ms, DELAY_MAX_MS);
 }
 
 void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t now_ms,
@@ -60,14 +60,14 @@ void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t 
     }
     struct move_bucket *own = &throttle->buckets[find_bucket(throttle, rate)];
     if (own->rate != rate) {
-        *own = (struct move_bucket){.rate = rate, .repaid_ms = (double)now_ms};
+        *own = (struct move_bucket){.rate = rate};
+        token_bucket_set_rate(&own->bytes, (double)rate, (double)rate * BURST_MS / 1000, now_ms);
+        token_bucket_take(&own->bytes, own->bytes.capacity); /* A new rate has saved nothing. */
     }
     own->charged_ms = now_ms;
-    double earliest_ms = (double)(now_ms - BURST_MS);
     FOR_EACH_MUTABLE(bucket, throttle->buckets, MOVE_THROTTLE_BUCKETS) {
         if (bucket->rate >= rate) {
-            bucket->repaid_ms = bucket->repaid_ms > earliest_ms ? bucket->repaid_ms : earliest_ms;
-            bucket->repaid_ms += 1000.0 * (double)bytes / (double)bucket->rate;
+            token_bucket_charge(&bucket->bytes, (double)bytes, now_ms);
         }
     }
 }

@@ -5,7 +5,7 @@
  * charged to the faster ones too, so all moves together stay within the highest of their rates. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "common/base/token_bucket.h"
 
 struct replica;
 
@@ -16,7 +16,7 @@ struct move_throttle {
     struct move_bucket {
         int64_t rate;
         int64_t charged_ms; /* When a move with this rate last copied. */
-        double repaid_ms;   /* The monotonic time at which the rate covers the bytes so far. */
+        struct token_bucket bytes;
     } buckets[MOVE_THROTTLE_BUCKETS];
 };
 
@@ -24,7 +24,7 @@ struct move_throttle {
  * if there is no such move, or that broker is in the ISR. */
 int64_t move_throttle_rate(const struct replica *replica, int32_t follower_id);
 /* Returns how long a move must wait, up to 500 ms, before it asks again; 0 lets it copy. */
-int32_t move_throttle_delay_ms(const struct move_throttle *throttle, int64_t rate, int64_t now_ms);
+int32_t move_throttle_delay_ms(struct move_throttle *throttle, int64_t rate, int64_t now_ms);
 /* Does nothing if `rate` is 0. */
 void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t now_ms,
                           int64_t bytes);

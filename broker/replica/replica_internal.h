@@ -48,14 +48,6 @@ enum store_recovery_state {
     STORE_RECOVERY_FINISHED
 };
 
-enum { THROTTLE_SAMPLES = 11 };
-
-struct replica_throttle {
-    int64_t rate; /* The replication quota in bytes per second; INT64_MAX means unlimited. */
-    int64_t second;
-    int64_t bytes[THROTTLE_SAMPLES];
-};
-
 /* The state of this broker's session with the controller (see stale_leader_detection.c). */
 struct isolation {
     /* The earliest time at which the controller can expire this broker's session. */
@@ -75,7 +67,7 @@ struct isolation {
 /* The moves between this broker's log directories (see dir_move.c). */
 struct dir_moves {
     struct list queue;
-    struct replica_throttle throttle;
+    struct token_bucket throttle;
     struct env_timer timer; /* Armed while the queue is not empty. */
     uint64_t polls;
     struct env_post copy_post;
@@ -220,8 +212,8 @@ struct replica_manager {
     struct repairs repairs;
     struct set_aside_review set_aside;
     struct list remote_lookups; /* See read.c. */
-    struct replica_throttle leader_throttle;
-    struct replica_throttle follower_throttle;
+    struct token_bucket leader_throttle;
+    struct token_bucket follower_throttle;
     struct move_throttle moves_out;
     struct move_throttle moves_in;
     int64_t default_move_rate; /* self.healing.max.bytes.per.second */
@@ -364,9 +356,9 @@ void dir_move_abandon(struct replica *replica, const char *cause);
 /* Frees the replica's move, if any, without disk I/O. */
 void dir_move_free(struct replica *replica);
 
-void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes);
-/* Returns true if the average rate over the sample window exceeds the quota. */
-bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
+void throttle_record(struct token_bucket *throttle, int64_t now_ms, int64_t bytes);
+/* Returns true if throttled replicas must pause. */
+bool throttle_exceeded(struct token_bucket *throttle, int64_t now_ms);
 /* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
 /* Replaces `out` with a PARTITION:BROKER list such as "0:1,0:2,1:2", or "*". `text` may be NULL. */
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out);

@@ -1,47 +1,23 @@
 /* Replication quotas (KIP-73), which keep reassignments from starving clients of bandwidth.
  *
- * Bytes sent or fetched for throttled replicas are counted in eleven one-second samples (Kafka's
- * default replication.quota.window.num). Throttled replicas pause while the average exceeds the
- * quota. The average runs from the oldest non-empty sample, over at least one second (Kafka's
- * SimpleRate), so idle time does not allow a burst. In-sync replicas are counted but never paused,
- * because acks=all producers wait for them. */
+ * Throttled replicas pause while the quota's token bucket is overdrawn. In-sync replicas are
+ * charged but never paused, because acks=all producers wait for them. Their debt could therefore
+ * grow without bound, so it ends with Kafka's default window (replication.quota.window.num). */
 #include "broker/replica/replica_internal.h"
 
-enum { SAMPLE_MS = 1000 };
+enum { DEBT_MAX_SECONDS = 11 };
 
-/* Clears the samples that have left the window. */
-static void expire_samples(struct replica_throttle *throttle, int64_t now_ms)
-{
-    int64_t second = now_ms / SAMPLE_MS;
-    throttle->second = MAX(throttle->second, second - THROTTLE_SAMPLES);
-    while (throttle->second < second) {
-        throttle->second++;
-        throttle->bytes[throttle->second % THROTTLE_SAMPLES] = 0;
-    }
-}
-
-void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes)
+void throttle_record(struct token_bucket *throttle, int64_t now_ms, int64_t bytes)
 {
     ASSERT(bytes >= 0);
-    expire_samples(throttle, now_ms);
-    throttle->bytes[throttle->second % THROTTLE_SAMPLES] += bytes;
+    token_bucket_charge(throttle, (double)bytes, now_ms);
+    token_bucket_limit_debt(throttle, throttle->rate * DEBT_MAX_SECONDS);
 }
 
-bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms)
+bool throttle_exceeded(struct token_bucket *throttle, int64_t now_ms)
 {
-    expire_samples(throttle, now_ms);
-    int64_t sum = 0;
-    int64_t window_ms = now_ms % SAMPLE_MS;
-    for (int64_t back = 0; back < THROTTLE_SAMPLES; back++) {
-        int64_t bytes =
-            throttle->bytes[(throttle->second + THROTTLE_SAMPLES - back) % THROTTLE_SAMPLES];
-        sum += bytes;
-        if (bytes > 0) {
-            window_ms = back * SAMPLE_MS + now_ms % SAMPLE_MS;
-        }
-    }
-    double mean = (double)sum * 1000.0 / (double)(window_ms > SAMPLE_MS ? window_ms : SAMPLE_MS);
-    return mean > (double)throttle->rate;
+    throttle_record(throttle, now_ms, 0);
+    return throttle->balance < 0;
 }
 
 DEFINE_ORDER(compare_partitions, long, COMPARE(*a, *b))
@@ -67,15 +43,24 @@ bool throttle_list_has(const struct throttled_partitions *list, int32_t partitio
     return list->all || (ARRAY_SEARCH(&key, list->items, list->count, compare_partitions) != NULL);
 }
 
+/* The bucket saves what a paused follower earns until it fetches again. As in Kafka, a quota of 0
+ * still admits one response in each window. */
+static void set_rate(struct replica_manager *manager, struct token_bucket *throttle, int64_t quota)
+{
+    double rate = (double)MAX(quota, 1);
+    double burst_s = MAX(2.0 * manager->config.replication.fetch_wait_max_ms / 1000, 1.0);
+    token_bucket_set_rate(throttle, rate, rate * burst_s, env_now_ms(manager->env));
+}
+
 void throttle_load_rates(struct replica_manager *manager)
 {
     struct throttle_rates rates = {INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
     if (manager->config.throttle_rates != NULL) {
         manager->config.throttle_rates(manager->config.ctx, &rates);
     }
-    manager->leader_throttle.rate = rates.leader;
-    manager->follower_throttle.rate = rates.follower;
-    manager->moves.throttle.rate = rates.dir_move;
+    set_rate(manager, &manager->leader_throttle, rates.leader);
+    set_rate(manager, &manager->follower_throttle, rates.follower);
+    set_rate(manager, &manager->moves.throttle, rates.dir_move);
     manager->default_move_rate = rates.self_healing;
 }
 

@@ -10,14 +10,14 @@
 enum { NAMED, DEFAULT, OMITTED, FORMS, RANKS = FORMS * FORMS * FORMS };
 
 struct usage {
-    struct token_bucket bucket;
+    struct quota_bucket bucket;
     struct list node; /* An entry in client_quotas.by_age. */
     UT_hash_handle hh;
     char key[];
 };
 
 struct client_quotas {
-    double window_ms[QUOTA_KINDS];
+    double window_s[QUOTA_KINDS];
     /* For each kind, a bit for each rank that has a quota. */
     uint32_t ranks[QUOTA_KINDS];
     bool has_current_ranks;
@@ -28,35 +28,15 @@ struct client_quotas {
     struct bytes key; /* A buffer for lookups. */
 };
 
-void token_bucket_refill(struct token_bucket *bucket, double rate, double window_ms, int64_t now_ms)
-{
-    double capacity = rate * window_ms / 1000;
-    double balance = bucket->balance + rate * (double)(now_ms - bucket->updated_ms) / 1000;
-    bucket->rate = rate;
-    bucket->balance = bucket->used && balance < capacity ? balance : capacity;
-    bucket->updated_ms = now_ms;
-    bucket->used = true;
-}
-
-int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens)
-{
-    if (bucket->balance >= tokens) {
-        return 0;
-    }
-    double wait_ms =
-        bucket->rate > 0 ? (tokens - bucket->balance) * 1000 / bucket->rate + 1 : INT32_MAX;
-    return wait_ms < INT32_MAX ? (int32_t)wait_ms : INT32_MAX;
-}
-
 struct client_quotas *client_quotas_new(const struct settings *settings, size_t max_bytes)
 {
     struct client_quotas *quotas = mem_zalloc(sizeof *quotas);
     for (int kind = 0; kind < QUOTA_KINDS; kind++) {
-        quotas->window_ms[kind] = 1000.0 * settings_int(settings, "quota.window.num") *
-                                  settings_int(settings, "quota.window.size.seconds");
+        quotas->window_s[kind] = (double)settings_int(settings, "quota.window.num") *
+                                 settings_int(settings, "quota.window.size.seconds");
     }
-    quotas->window_ms[QUOTA_MUTATIONS] =
-        1000.0 * settings_int(settings, "controller.quota.window.num") *
+    quotas->window_s[QUOTA_MUTATIONS] =
+        (double)settings_int(settings, "controller.quota.window.num") *
         settings_int(settings, "controller.quota.window.size.seconds");
     quotas->max_bytes = max_bytes;
     list_init(&quotas->by_age);
@@ -68,7 +48,7 @@ static void evict(struct client_quotas *quotas, size_t max_bytes, int64_t before
 {
     while (quotas->by_key != NULL && quotas->size_bytes > max_bytes) {
         struct usage *oldest = CONTAINER_OF(quotas->by_age.next, struct usage, node);
-        if (oldest->bucket.updated_ms >= before_ms) {
+        if (oldest->bucket.tokens.updated_ms >= before_ms) {
             return;
         }
         quotas->size_bytes -= sizeof *oldest + oldest->hh.keylen;
@@ -136,7 +116,7 @@ static const struct image_quota *find_quota(struct client_quotas *quotas, const 
     return quota;
 }
 
-struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
+struct quota_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
                                           enum quota_kind kind,
                                           const char *const names[IMAGE_QUOTA_TYPES],
                                           int64_t now_ms)
@@ -172,6 +152,7 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
         list_remove(&usage->node);
     }
     list_push(&quotas->by_age, &usage->node);
-    token_bucket_refill(&usage->bucket, quota->value, quotas->window_ms[kind], now_ms);
+    token_bucket_set_rate(&usage->bucket.tokens, quota->value,
+                          quota->value * quotas->window_s[kind], now_ms);
     return &usage->bucket;
 }

@@ -7,14 +7,12 @@
 #pragma once
 
 #include "broker/metadata/security_entries.h"
+#include "common/base/token_bucket.h"
 
 struct settings;
 
-struct token_bucket {
-    double rate;    /* The tokens added per second. */
-    double balance; /* Negative while the bucket is overdrawn. */
-    int64_t updated_ms;
-    bool used; /* False until the first refill, which fills the bucket. */
+struct quota_bucket {
+    struct token_bucket tokens;
     /* The earliest ticket among the requests that wait for the debt to be paid. It is void after
      * reserved_until_ms, because that request's connection may have closed. */
     uint64_t first_ticket;
@@ -22,12 +20,6 @@ struct token_bucket {
     /* Set by client_quotas_bucket(): the names that share the bucket, or "" for any name. */
     const char *names[IMAGE_QUOTA_TYPES];
 };
-
-/* Adds the tokens earned since the last call, up to `window_ms` worth of them. */
-void token_bucket_refill(struct token_bucket *bucket, double rate, double window_ms,
-                         int64_t now_ms);
-/* Returns the time until the balance reaches `tokens`, at most INT32_MAX. */
-int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens);
 
 struct client_quotas;
 
@@ -41,7 +33,7 @@ void client_quotas_apply(struct client_quotas *quotas, const struct image_delta 
  * does. `names` holds the client's user and client id or, for QUOTA_CONNECTIONS, its IP address. A
  * token is a byte, a partition, a connection, or one percent of a second of CPU time. The bucket is
  * valid until a call with a later `now_ms`. */
-struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
+struct quota_bucket *client_quotas_bucket(struct client_quotas *quotas, const struct image *image,
                                           enum quota_kind kind,
                                           const char *const names[IMAGE_QUOTA_TYPES],
                                           int64_t now_ms);

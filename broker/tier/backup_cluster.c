@@ -47,7 +47,7 @@ struct cluster_description {
     struct backup_checkpoint current; /* Identifies the content with that hash. */
     struct backup_checkpoints checkpoints;
     bool has_listed_checkpoints; /* And no put or deletion has failed since. */
-    int64_t checkpoint_due_ms;   /* On the monotonic clock. */
+    struct token_bucket checkpoint_rate;
 };
 
 struct cluster_task {
@@ -325,12 +325,11 @@ static enum err write_cluster(struct cluster_task *task, const struct remote_cal
     RETURN_IF_ERROR(backup_write(call, location, &cluster->cursor, &task->content, &task->text));
     cluster->is_written = true;
     cluster->has_listed_checkpoints = false;
-    if (cluster->current.id > stored_id && cluster->started_ms >= cluster->checkpoint_due_ms) {
-        int64_t period_ms = ROUNDS_PER_CHECKPOINT * task->interval_ms;
+    double rate = 1000.0 / ROUNDS_PER_CHECKPOINT / (double)MAX(task->interval_ms, 1);
+    token_bucket_set_rate(&cluster->checkpoint_rate, rate, CHECKPOINT_BURST, cluster->started_ms);
+    if (cluster->current.id > stored_id && cluster->checkpoint_rate.balance >= 0) {
         RETURN_IF_ERROR(backup_add_checkpoint(call, location, all, &task->content, &task->text));
-        cluster->checkpoint_due_ms =
-            period_ms +
-            MAX(cluster->checkpoint_due_ms, cluster->started_ms - CHECKPOINT_BURST * period_ms);
+        token_bucket_take(&cluster->checkpoint_rate, 1);
     }
     RETURN_IF_ERROR(
         backup_prune_checkpoints(call, location, all, oldest_cut_ms(task), &task->text));
@@ -455,8 +454,7 @@ void cluster_description_review(struct tier *tier)
             .topic_id = topic->id,
             .cursor.epoch = image_offset(image),
             .offsets = {.tier = tier, .done = submit_cluster_task},
-            .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER,
-            .checkpoint_due_ms = INT64_MIN};
+            .current.id = image_offset(image) * CHECKPOINT_IDS_PER_WRITER};
     }
     if (cluster == NULL || cluster->is_running) {
         return;

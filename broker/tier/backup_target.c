@@ -118,10 +118,10 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
 static void force_roll(struct tiered_partition *partition, int64_t target_ms)
 {
     int64_t now_ms = env_now_ms(partition->tier->env);
-    int64_t cost_ms = MIN(target_ms / FORCED_ROLLS_PER_TARGET + 1, INT32_MAX);
-    int64_t refilled_ms = MAX(partition->rolls_refilled_ms, now_ms) + cost_ms;
-    if (refilled_ms - now_ms <= FORCED_ROLLS_BURST * cost_ms) {
-        partition->rolls_refilled_ms = refilled_ms;
+    double rate = 1000.0 * FORCED_ROLLS_PER_TARGET / (double)MAX(target_ms, 1);
+    token_bucket_set_rate(&partition->forced_rolls, rate, FORCED_ROLLS_BURST, now_ms);
+    if (partition->forced_rolls.balance >= 1) {
+        token_bucket_take(&partition->forced_rolls, 1);
         log_roll(partition->log);
     }
 }

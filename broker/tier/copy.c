@@ -343,17 +343,6 @@ static void describe_rebuilt_segment(struct segment_copy *copy)
     epochs_format(epochs, &copy->files.epoch_checkpoint);
 }
 
-/* Pays off the debt for the time that has passed. Idle time earns no credit. */
-static void settle_debt(struct copier *copier, int64_t now_ms)
-{
-    copier->debt_bytes -=
-        (double)copier->bytes_per_second * (double)(now_ms - copier->debt_ms) / 1000;
-    if (copier->debt_bytes < 0 || copier->bytes_per_second == INT64_MAX) {
-        copier->debt_bytes = 0;
-    }
-    copier->debt_ms = now_ms;
-}
-
 static void on_replayed(struct remote_replay *replay)
 {
     struct tier *tier = replay->partition->tier;
@@ -368,8 +357,7 @@ static void on_replayed(struct remote_replay *replay)
         copy->files = replay->files;
         replay->files = (struct log_export){0};
         describe_rebuilt_segment(copy);
-        settle_debt(&tier->copier, env_now_ms(tier->env));
-        tier->copier.debt_bytes += copy->segment.size_bytes;
+        token_bucket_charge(&tier->copier.quota, copy->segment.size_bytes, env_now_ms(tier->env));
         write_start(copy);
     } else if (!remote_segment_is_damaged(copy->source)) { /* It is being taken over. */
         fail_copy(copy, replay->files.text.text);
@@ -433,12 +421,6 @@ void copy_review(struct tiered_partition *partition, const struct upload_plan *p
     }
 }
 
-void copy_set_quota(struct tier *tier, int64_t bytes_per_second)
-{
-    settle_debt(&tier->copier, env_now_ms(tier->env));
-    tier->copier.bytes_per_second = bytes_per_second;
-}
-
 /* The log and the role may have changed while the copy waited for a slot. */
 static bool confirm_due_segment(struct tiered_partition *partition,
                                 struct log_segment_info *segment)
@@ -465,7 +447,7 @@ static void start_copy(struct segment_copy *copy)
     }
     list_push(&copier->slots.running, &copy->node);
     copier->slots.running_count++;
-    copier->debt_bytes += (double)segment.bytes;
+    token_bucket_take(&copier->quota, (double)segment.bytes);
     copy->segment.start_offset = segment.base_offset;
     /* The local log may not know the producer state after its own damage. */
     bool follows_damage = log_damage_count(partition->log) > 0 &&
@@ -502,9 +484,7 @@ void copy_dispatch(struct tier *tier)
     int32_t limit = copier->backoff.message != NULL ? 1 : copier->slots.limit;
     while (copier->slots.running_count < limit && !list_empty(&copier->slots.waiting) &&
            ownership_permits(tier)) {
-        settle_debt(copier, now_ms);
-        int64_t due_ms =
-            now_ms + (int64_t)(copier->debt_bytes * 1000 / (double)copier->bytes_per_second);
+        int64_t due_ms = now_ms + token_bucket_charge(&copier->quota, 0, now_ms);
         due_ms = due_ms > copier->backoff.due_ms ? due_ms : copier->backoff.due_ms;
         if (due_ms > now_ms) {
             copier->timer.fire = on_copier_timer;

@@ -18,13 +18,11 @@ static int64_t setting_of(const struct tier *tier, const char *name)
 
 bool remote_scrubber_charge(struct tier *tier, int64_t bytes, int64_t advance_ms)
 {
-    double bytes_per_ms =
-        (double)setting_of(tier, "remote.log.scrubber.read.max.bytes.per.day") / DAY_MS;
-    int64_t now_ms = env_now_ms(tier->env);
-    double debt = tier->read_back_debt_bytes - bytes_per_ms * (double)(now_ms - tier->read_back_ms);
-    bool is_allowed = bytes_per_ms > 0 && debt <= bytes_per_ms * (double)advance_ms;
-    tier->read_back_debt_bytes = MAX(debt, 0) + (is_allowed ? (double)bytes : 0);
-    tier->read_back_ms = now_ms;
+    struct token_bucket *budget = &tier->read_back_budget;
+    double daily_bytes = (double)setting_of(tier, "remote.log.scrubber.read.max.bytes.per.day");
+    token_bucket_set_rate(budget, daily_bytes * 1000 / DAY_MS, 0, env_now_ms(tier->env));
+    bool is_allowed = daily_bytes > 0 && token_bucket_wait_ms(budget, 0) <= advance_ms;
+    token_bucket_take(budget, is_allowed ? (double)bytes : 0);
     return is_allowed;
 }
 

@@ -175,7 +175,8 @@ static void apply_dynamic_settings(struct tier *tier)
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
     tier_reads_configure(tier);
-    copy_set_quota(tier, settings_long(values, "remote.log.manager.copy.max.bytes.per.second"));
+    int64_t copy_rate = settings_long(values, "remote.log.manager.copy.max.bytes.per.second");
+    token_bucket_set_rate(&tier->copier.quota, (double)copy_rate, 0, env_now_ms(tier->env));
 }
 
 struct tier *tier_new(struct env *env, const struct tier_config *config)

@@ -10,6 +10,7 @@
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
+#include "common/base/token_bucket.h"
 
 enum {
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
@@ -107,7 +108,7 @@ struct tiered_partition {
     struct verification *verification;
     struct description *description; /* NULL unless the replica leads, or just did. */
     int64_t roll_ms;                 /* When the log was last rolled for its backup target, or 0. */
-    int64_t rolls_refilled_ms; /* From this monotonic time on, deletions may force a full burst. */
+    struct token_bucket forced_rolls;
     struct exposure exposure;
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
      */
@@ -150,10 +151,8 @@ struct image_sync {
 
 struct copier {
     struct job_slots slots;
-    struct backoff backoff; /* While the store rejects copies, only one is tried at a time. */
-    int64_t bytes_per_second;
-    double debt_bytes; /* What the quota has not paid for yet, as of debt_ms. */
-    int64_t debt_ms;
+    struct backoff backoff;    /* While the store rejects copies, only one is tried at a time. */
+    struct token_bucket quota; /* In bytes. Idle time earns no credit. */
     struct env_timer timer;
 };
 
@@ -216,8 +215,7 @@ struct tier {
     struct env_timer backup_timer;
     struct list failed_verifications;
     struct remote_scrubber scrubbers[TIER_SCRUBBERS];
-    double read_back_debt_bytes; /* What the daily budget has not paid for, as of read_back_ms. */
-    int64_t read_back_ms;
+    struct token_bucket read_back_budget; /* In bytes. */
     int64_t reread_after_ms;  /* When the next suspect or corrupt segment may be read. */
     int64_t rebuild_after_ms; /* The earliest time of the next rebuild after a failed one. */
     int64_t damage_events;
@@ -309,7 +307,6 @@ void copy_free(struct tiered_partition *partition);
 bool copy_is_running(const struct tiered_partition *partition, const struct uuid *segment_id);
 /* Starts the waiting copies that the slots, the quota and the state of the store allow. */
 void copy_dispatch(struct tier *tier);
-void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
 
 /* references.c */
 /* These return a topic's effective settings; see metadata/backups.h. The first may run on any

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/murmur2.h"
+#include "common/base/token_bucket.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/record_producer.h"
 #include "console/app/action_runner.h"
@@ -58,7 +59,7 @@ struct copy {
     struct record_output preview;
     int64_t selected;
     int64_t selected_bytes;
-    double next_send_ms;
+    struct token_bucket throttle;
     uint64_t next_progress_ms;
     uint64_t interrupted_ms; /* When the first signal arrived, or 0. */
     bool is_sending;
@@ -186,15 +187,14 @@ static void read_chunk(struct copy *c)
 /* Unused time is not saved up, so no burst follows a stall. */
 static void wait_for_rate(struct copy *c)
 {
-    while (!has_failed(c) && (double)uv_now(&c->session.loop) < c->next_send_ms) {
-        session_set_deadline(&c->session,
-                             (int64_t)c->next_send_ms + 1 - (int64_t)uv_now(&c->session.loop));
+    double rate = (double)(c->options->records.rate > 0 ? c->options->records.rate : INT64_MAX);
+    token_bucket_set_rate(&c->throttle, rate, 0, (int64_t)uv_now(&c->session.loop));
+    while (!has_failed(c) &&
+           token_bucket_charge(&c->throttle, 0, (int64_t)uv_now(&c->session.loop)) > 0) {
+        session_set_deadline(&c->session, token_bucket_wait_ms(&c->throttle, 0));
         session_run(&c->session);
     }
-    if (c->options->records.rate > 0) {
-        c->next_send_ms = (double)uv_now(&c->session.loop) +
-                          1000.0 * (double)c->chunk.cost / (double)c->options->records.rate;
-    }
+    token_bucket_take(&c->throttle, (double)c->chunk.cost);
 }
 
 /* Produces the chunk unless the copy has failed, and saves what remains. */

@@ -314,13 +314,17 @@ static void finish_compaction(struct log *log)
 static void schedule_step(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    double wait_ms = (double)log->activity->cleaning.compaction->step_bytes * 1000.0 /
-                     dir->cleaner.config.io_max_bytes_per_second;
-    if (wait_ms < 1) {
+    enum { BURST_MS = 10, WAIT_MAX_MS = 60000 };
+    struct token_bucket *throttle = &dir->cleaner.throttle;
+    double rate = dir->cleaner.config.io_max_bytes_per_second;
+    token_bucket_set_rate(throttle, rate, rate / 1000 * BURST_MS, env_now_ms(dir->env));
+    token_bucket_limit_debt(throttle, throttle->rate / 1000 * WAIT_MAX_MS);
+    token_bucket_take(throttle, (double)log->activity->cleaning.compaction->step_bytes);
+    int32_t wait_ms = token_bucket_wait_ms(throttle, 0);
+    if (wait_ms == 0) {
         submit_step(log);
     } else {
-        env_timer_after(dir->env, &dir->cleaner.step_timer,
-                        (int64_t)(wait_ms > 60000 ? 60000 : wait_ms));
+        env_timer_after(dir->env, &dir->cleaner.step_timer, MIN(wait_ms, WAIT_MAX_MS));
     }
 }
 

@@ -11,6 +11,7 @@
 #include "broker/metrics/histogram.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
+#include "common/base/token_bucket.h"
 
 enum {
     LOG_PATH_MAX = 4096,
@@ -104,8 +105,7 @@ struct dir_appends {
     int64_t last_unsynced_ms; /* when a log with flush.messages above 1 last had batches to write */
     struct list spare_batches; /* unused instances of struct pending_batch */
     int spare_count;
-    /* The time by which the past rolls of small segments are within their permitted rate. */
-    int64_t small_rolls_paid_ms;
+    struct token_bucket small_rolls;
     struct logger_limit small_roll_warning;
 };
 
@@ -164,7 +164,8 @@ struct dir_cleaner {
     struct log *log;        /* the log being compacted, or NULL */
     struct env_timer timer; /* armed while the cleaner is enabled and running */
     struct env_timer step_timer;
-    uint64_t started; /* the number of compactions */
+    struct token_bucket throttle; /* in bytes read and written */
+    uint64_t started;             /* the number of compactions */
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
     uint64_t checkpoint;
     struct env_queue *queue; /* job queue for compaction; created on first use */

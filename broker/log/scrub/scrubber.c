@@ -34,12 +34,12 @@ struct scrubber {
     struct env_queue *queue;
     bool loaded; /* The saved position has been read. */
     bool job_running;
+    bool has_stepped;
     bool stopped;
     int64_t created_ms; /* These times are monotonic. */
     int64_t first_step_ms;
-    int64_t step_started_ms;
-    int64_t step_cost_bytes;
     int64_t saved_ms;
+    struct token_bucket throttle;
     struct log_scrub_progress progress;
     /* The position within the pass. */
     struct dir_entry *entry; /* NULL after the last partition */
@@ -81,8 +81,7 @@ static void schedule(struct scrubber *s)
         env_timer_cancel(env, &s->timer);
         return;
     }
-    int64_t due_ms =
-        s->step_started_ms + 1 + s->step_cost_bytes * 1000 / s->config.bytes_per_second;
+    int64_t due_ms = s->throttle.updated_ms + MAX(token_bucket_wait_ms(&s->throttle, 0), 1);
     int64_t pause_end_ms = env_deadline_ms(env_now_ms(env), remaining_pause_ms(s));
     due_ms = MAX(due_ms, pause_end_ms);
     env_timer_set(env, &s->timer,
@@ -262,7 +261,7 @@ static void step_finished(struct task *task)
     struct scrubber *s = task->dir->scrubber;
     ASSERT(s->job_running);
     s->job_running = false;
-    s->step_cost_bytes = MAX(s->step_cost_bytes, t->read_bytes);
+    token_bucket_take(&s->throttle, (double)MAX(t->read_bytes - STEP_MIN_COST_BYTES, 0));
     if (s->in_segment) {
         apply_step(s, t);
     }
@@ -367,19 +366,19 @@ static void step_due(struct env_timer *timer)
         task_submit(task_new(sizeof(struct position_task), dir, NULL, &load_ops), s->queue);
         return;
     }
-    if (s->step_cost_bytes > 0 && env_now_ms(dir->env) - s->saved_ms >= SAVE_INTERVAL_MS) {
+    if (s->has_stepped && env_now_ms(dir->env) - s->saved_ms >= SAVE_INTERVAL_MS) {
         save_position(s);
         schedule(s);
         return;
     }
-    s->step_started_ms = env_now_ms(dir->env);
-    s->step_cost_bytes = STEP_MIN_COST_BYTES;
+    s->has_stepped = true;
     if (!s->progress.running) {
         s->progress.checked_bytes = 0;
         begin_pass(s, dir->entries);
         log_dir_check_small_files(dir);
     }
     if (continue_pass(s)) {
+        token_bucket_charge(&s->throttle, STEP_MIN_COST_BYTES, env_now_ms(dir->env));
         schedule(s);
     } else {
         env_timer_after(dir->env, timer, BUSY_RETRY_MS);
@@ -403,6 +402,7 @@ void log_dir_configure_scrubber(struct log_dir *dir, const struct log_scrub_conf
         s->stopped = dir->close.state != DIR_CLOSE_NONE;
     }
     s->config = *config;
+    token_bucket_set_rate(&s->throttle, (double)config->bytes_per_second, 0, env_now_ms(dir->env));
     s->first_step_ms =
         s->created_ms +
         (config->pause_ms < INITIAL_DELAY_MAX_MS ? config->pause_ms : INITIAL_DELAY_MAX_MS);
@@ -437,7 +437,7 @@ void scrubber_stop(struct log_dir *dir)
     }
     s->stopped = true;
     schedule(s);
-    if (s->step_cost_bytes > 0) {
+    if (s->has_stepped) {
         save_position(s);
     }
 }

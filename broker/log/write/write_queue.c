@@ -15,7 +15,7 @@ enum { SPARE_BATCHES_MAX = 1024 };
 enum {
     SMALL_SEGMENT_BYTES = 1 << 20,
     SMALL_ROLL_BURST = 2000,       /* for each log directory */
-    SMALL_ROLL_INTERVAL_MS = 100,  /* after the burst */
+    SMALL_ROLLS_PER_SECOND = 10,   /* after the burst */
     SMALL_ROLL_UNFLUSHED_MAX = 100 /* for each log */
 };
 
@@ -128,10 +128,10 @@ static bool admit_roll(struct log *log, const struct segment *active, const stru
     }
     struct dir_appends *appends = &log->dir->appends;
     int64_t now_ms = env_now_ms(log->env);
-    int64_t paid_ms = appends->small_rolls_paid_ms > now_ms ? appends->small_rolls_paid_ms : now_ms;
-    if (paid_ms - now_ms < (int64_t)SMALL_ROLL_BURST * SMALL_ROLL_INTERVAL_MS &&
+    token_bucket_set_rate(&appends->small_rolls, SMALL_ROLLS_PER_SECOND, SMALL_ROLL_BURST, now_ms);
+    if (appends->small_rolls.balance >= 1 &&
         log->segment_count - log_first_unflushed(log) < SMALL_ROLL_UNFLUSHED_MAX) {
-        appends->small_rolls_paid_ms = paid_ms + SMALL_ROLL_INTERVAL_MS;
+        token_bucket_take(&appends->small_rolls, 1);
         return true;
     }
     if (logger_limit_is_first(&appends->small_roll_warning, now_ms, 60000)) {

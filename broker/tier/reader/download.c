@@ -58,7 +58,7 @@ void download_submit(struct download *download, int64_t expected_bytes)
     download->segment->job_count++;
     reader->running_downloads++;
     if (download->uses_quota) {
-        fairness_charge_quota(reader, expected_bytes);
+        (void)remote_reader_charge(reader, expected_bytes);
         download->uses_quota = expected_bytes == 0;
     }
     env_job_submit(reader->env, queue, &download->task.job);
@@ -78,7 +78,7 @@ void download_end(struct download *download)
     count(segment, COUNTER_REMOTE_FETCH_REQUESTS, 1);
     count(segment, COUNTER_REMOTE_FETCH_BYTES, download->downloaded_bytes);
     if (download->uses_quota) {
-        fairness_charge_quota(reader, download->downloaded_bytes);
+        (void)remote_reader_charge(reader, download->downloaded_bytes);
     }
     if (download->error != ERR_NONE && !download->cancelled) {
         reader_count_error(segment, download->text.text);

@@ -176,30 +176,18 @@ void fairness_note_progress(struct stream *stream)
     client->is_stalled = false;
 }
 
-void fairness_charge_quota(struct remote_reader *reader, int64_t bytes)
-{
-    if (reader->limits.bytes_per_second != INT64_MAX) {
-        double now_ms = (double)env_now_ms(reader->env);
-        reader->quota_free_ms = (reader->quota_free_ms > now_ms ? reader->quota_free_ms : now_ms) +
-                                1000.0 * (double)bytes / (double)reader->limits.bytes_per_second;
-    }
-}
-
 bool remote_reader_charge(struct remote_reader *reader, int64_t bytes)
 {
-    fairness_charge_quota(reader, bytes);
-    return reader->quota_free_ms <= (double)env_now_ms(reader->env);
+    return token_bucket_charge(&reader->quota, (double)bytes, env_now_ms(reader->env)) == 0;
 }
 
 static bool has_quota(struct remote_reader *reader)
 {
-    enum { BURST_MS = 20 }; /* Makes up for late timers. */
-    int64_t free_ms = (int64_t)reader->quota_free_ms - BURST_MS;
-    if (free_ms > env_now_ms(reader->env)) {
-        env_timer_set(reader->env, &reader->quota_timer, free_ms);
-        return false;
+    int32_t wait_ms = token_bucket_charge(&reader->quota, 0, env_now_ms(reader->env));
+    if (wait_ms > 0) {
+        env_timer_after(reader->env, &reader->quota_timer, wait_ms);
     }
-    return true;
+    return wait_ms == 0;
 }
 
 /* Returns true if `block` may be evicted for `client`, because `full` has no room. */

@@ -18,6 +18,7 @@
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reader/remote_reader.h"
 #include "common/base/logger_limit.h"
+#include "common/base/token_bucket.h"
 
 /* A node of the tree that divides the cache. The levels are the reader, principals, their clients
  * and the clients' streams. The active children of a node have equal shares. */
@@ -175,7 +176,7 @@ struct remote_reader {
     int64_t aborted_bytes; /* The part of index_cache_bytes that is for aborted transactions. */
     struct list tasks;
     int32_t running_downloads;
-    double quota_free_ms; /* When the downloads so far will be within the quota. */
+    struct token_bucket quota; /* In bytes. */
     struct env_post dispatch;
     struct env_timer quota_timer;
     struct env_timer sweep_timer;
@@ -289,4 +290,3 @@ int64_t fairness_share_bytes(const struct remote_reader *reader, const struct ca
 void fairness_update(struct stream *stream);
 void fairness_note_miss(struct stream *stream);
 void fairness_note_progress(struct stream *stream);
-void fairness_charge_quota(struct remote_reader *reader, int64_t bytes);

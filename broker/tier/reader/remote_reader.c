@@ -513,7 +513,11 @@ void remote_reader_configure(struct remote_reader *reader, struct remote_reader_
 {
     ASSERT(limits.cache_bytes > 0 && limits.threads > 0 && limits.bytes_per_second > 0);
     if (limits.bytes_per_second != reader->limits.bytes_per_second) {
-        reader->quota_free_ms = 0;
+        enum { BURST_MS = 20 }; /* Makes up for late timers. */
+        double rate = (double)limits.bytes_per_second;
+        reader->quota = (struct token_bucket){0};
+        token_bucket_set_rate(&reader->quota, rate, rate * BURST_MS / 1000,
+                              env_now_ms(reader->env));
     }
     reader->limits = limits;
     env_set_threads(reader->env, ENV_WORKER_REMOTE_READ, limits.threads);

@@ -7,7 +7,7 @@
 enum {
     ASSUMED_BYTES_PER_S = 50 << 20,
     BATCH_OVERHEAD_S = 1,
-    /* Brokers enforce a throttle over 11 s, so a shorter measurement shows only a burst. */
+    /* Kafka enforces a throttle over 11 s, so a shorter measurement shows only a burst. */
     MIN_MEASURED_MS = 11000
 };
 

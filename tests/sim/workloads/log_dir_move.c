@@ -127,7 +127,9 @@ static void step(struct actor *actor)
         sim_disk_walk(w->server->node, "/data", check_file, w);
         if (is_serving(w->server)) {
             /* At the lowest rates, correct moves can outlast the liveness deadline. */
-            w->server->broker->replicas->moves.throttle.rate = RECOVERY_BYTES_PER_SECOND;
+            token_bucket_set_rate(&w->server->broker->replicas->moves.throttle,
+                                  RECOVERY_BYTES_PER_SECOND, RECOVERY_BYTES_PER_SECOND,
+                                  env_now_ms(w->server->broker->env));
             replicas_each(w->server->broker->replicas, check_replica, w);
         }
     }

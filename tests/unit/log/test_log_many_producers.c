@@ -441,7 +441,8 @@ static void test_small_rolls_are_limited(void **state)
     assert_int_equal(log_active_segment(fx->log)->index.offset_count, 1);
     settle(fx);
     /* The directory has ten rolls of its burst left. */
-    fx->dir->appends.small_rolls_paid_ms = env_now_ms(fx->env) + INT64_C(1990) * 100;
+    token_bucket_charge(&fx->dir->appends.small_rolls, 0, env_now_ms(fx->env));
+    fx->dir->appends.small_rolls.balance = 10;
     append_from(fx, 0, 1, 500);
     assert_int_equal(fx->log->segment_count, 110);
     assert_true(fixture_run(fx, 500));

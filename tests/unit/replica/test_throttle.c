@@ -11,7 +11,7 @@
 enum { RATE = 1000, CHUNK_BYTES = 100, STEP_MS = 10 };
 
 /* Returns the bytes that the throttle admits in `for_ms` from a sender that always has data. */
-static int64_t sent(struct replica_throttle *throttle, int64_t *now_ms, int64_t for_ms)
+static int64_t sent(struct token_bucket *throttle, int64_t *now_ms, int64_t for_ms)
 {
     int64_t sum = 0;
     for (int64_t end_ms = *now_ms + for_ms; *now_ms < end_ms; *now_ms += STEP_MS) {
@@ -27,7 +27,8 @@ static void test_initial_burst_is_one_second(void **state)
 {
     (void)state;
     for (int64_t start_ms = 0; start_ms < 100000; start_ms += 12345) {
-        struct replica_throttle throttle = {.rate = RATE};
+        struct token_bucket throttle = {0};
+        token_bucket_set_rate(&throttle, RATE, RATE, 0);
         int64_t now_ms = start_ms;
         assert_false(throttle_exceeded(&throttle, now_ms));
         int64_t first = sent(&throttle, &now_ms, 500);
@@ -46,28 +47,32 @@ static void test_initial_burst_is_one_second(void **state)
 static void test_rate_change_applies_immediately(void **state)
 {
     (void)state;
-    struct replica_throttle throttle = {.rate = RATE};
+    struct token_bucket throttle = {0};
+    token_bucket_set_rate(&throttle, RATE, RATE, 0);
     int64_t now_ms = 0;
     sent(&throttle, &now_ms, 20000);
-    throttle.rate = 10 * RATE;
+    token_bucket_set_rate(&throttle, 10 * RATE, 10 * RATE, now_ms);
     assert_in_range(sent(&throttle, &now_ms, 20000), 150 * RATE, 250 * RATE);
-    throttle.rate = RATE;
-    /* After the quota is lowered, nothing may be sent while the recent average rate is still above
-     * it. */
-    assert_int_equal(sent(&throttle, &now_ms, 5000), 0);
-    throttle.rate = INT64_MAX;
+    token_bucket_set_rate(&throttle, RATE, RATE, now_ms);
+    assert_in_range(sent(&throttle, &now_ms, 5000), 4 * RATE, 6 * RATE + CHUNK_BYTES);
+    token_bucket_set_rate(&throttle, (double)INT64_MAX, (double)INT64_MAX, now_ms);
     assert_int_equal(sent(&throttle, &now_ms, 1000), 1000 / STEP_MS * CHUNK_BYTES);
 }
 
 static void test_large_send_delays_later_sends(void **state)
 {
     (void)state;
-    struct replica_throttle throttle = {.rate = RATE};
+    struct token_bucket throttle = {0};
+    token_bucket_set_rate(&throttle, RATE, RATE, 0);
     throttle_record(&throttle, 500, 5 * RATE);
-    for (int64_t now_ms = 500; now_ms < 5000; now_ms += STEP_MS) {
+    for (int64_t now_ms = 500; now_ms < 4500; now_ms += STEP_MS) {
         assert_true(throttle_exceeded(&throttle, now_ms));
     }
-    assert_false(throttle_exceeded(&throttle, 5600));
+    assert_false(throttle_exceeded(&throttle, 4600));
+    /* Kafka 4.4.0 forgets any amount after 11 s (replication.quota.window.num). */
+    throttle_record(&throttle, 5000, INT64_MAX);
+    assert_true(throttle_exceeded(&throttle, 15900));
+    assert_false(throttle_exceeded(&throttle, 16100));
 }
 
 static bool is_throttled(const char *list, int32_t partition)
