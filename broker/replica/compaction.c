@@ -99,7 +99,8 @@ static void remove_follower_for_copy(struct replica *replica)
 
 void compaction_request_copy(struct replica *replica, int32_t source_id)
 {
-    const struct follower *source = replica->leading ? followers_find(replica, source_id) : NULL;
+    const struct follower *source =
+        replica->role == REPLICA_LEADER ? followers_find(replica, source_id) : NULL;
     if (replica->following != NULL) {
         fetcher_mark_changed(replica);
     } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
@@ -186,10 +187,10 @@ static void delete_outdated_copy(struct replica *replica)
 void compaction_advance(struct replica *replica)
 {
     struct following *following = replica->following;
-    if (replica->leading && replica->settings->log.compacted) {
+    if (replica->role == REPLICA_LEADER && replica->settings->log.compacted) {
         update_leader(replica);
     }
-    if (replica->leading) {
+    if (replica->role == REPLICA_LEADER) {
         remove_follower_for_copy(replica);
     }
     if (following != NULL &&
@@ -197,7 +198,7 @@ void compaction_advance(struct replica *replica)
         fetcher_mark_changed(replica);
     }
     if (replica->outdated_copy != NULL &&
-        (replica->leading ||
+        (replica->role == REPLICA_LEADER ||
          (following != NULL && following->leader_high_watermark >= 0 &&
           log_assigned_end(replica->log) >= following->leader_high_watermark))) {
         replica->outdated_copy->old.end_offset = 0; /* The ISR may now count on the copy. */
@@ -211,7 +212,7 @@ void compaction_advance(struct replica *replica)
 
 bool compaction_is_waiting(const struct replica *replica)
 {
-    return replica->leading && log_removal_wait_ms(replica->log) >= 0;
+    return replica->role == REPLICA_LEADER && log_removal_wait_ms(replica->log) >= 0;
 }
 
 void compaction_warn_if_waiting(struct replica *replica)

@@ -27,14 +27,14 @@ enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset
 
 bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset)
 {
-    ASSERT(replica->leading && *offset >= 0);
+    ASSERT(replica->role == REPLICA_LEADER && *offset >= 0);
     return replica->backup != NULL && tiered_partition_prepare_deletion(replica->backup, offset);
 }
 
 enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset)
 {
     RETURN_IF_ERROR(replica_check_deletion(replica, offset));
-    ASSERT(replica->leading && *offset <= log_end(replica->log));
+    ASSERT(replica->role == REPLICA_LEADER && *offset <= log_end(replica->log));
     if (*offset > log_start(replica->log)) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: deleting records below offset %lld",
                          replica->topic, replica->key.partition, (long long)*offset);
@@ -46,7 +46,7 @@ enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset
 
 int64_t replica_low_watermark(const struct replica *replica)
 {
-    ASSERT(replica->leading && replica->log != NULL);
+    ASSERT(replica->role == REPLICA_LEADER && replica->log != NULL);
     int64_t low = log_durable_start(replica->log);
     FOR_EACH_ITEM(follower, replica->followers) {
         const struct image_broker *broker = replicas_broker(replica->manager, follower->id);

@@ -15,11 +15,11 @@
  *   controller would mistake the empty log for the original.
  * - A directory that the metadata does not assign is renamed to "-stray". It is still this broker's
  *   latest copy, so it returns with the assignment, as if the broker had been down. */
+#include "broker/log/dir/dir_account.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/replica/compaction.h"
-#include "broker/replica/follower.h"
 #include "broker/replica/held_replicas.h"
-#include "broker/replica/leader_recovery.h"
+#include "broker/replica/replica_internal.h"
 
 enum { PREFERENCES_MAX = 100000, PARTITION_SUFFIX_BYTES = sizeof "-2147483647" };
 
@@ -543,13 +543,10 @@ static void recreate_empty(struct replica *replica)
 
 void replica_replace_log(struct replica *replica)
 {
-    ASSERT(replica->state == REPLICA_ONLINE && !replica->leading && replica->move == NULL);
-    leader_recovery_end(replica);
-    replica_stop_restore(replica);
+    ASSERT(replica->state == REPLICA_ONLINE && replica->move == NULL);
     replica->log_confirmed = false;
-    follower_stop(replica);
     reset_for_reopen(replica);
-    replica_fire_watches(replica);
+    replica_change_role(replica, ROLE_LOG_REPLACED);
     replica->stray_reason = outdated_reason;
     log_close(replica->log, on_replaced_closed, replica);
 }

@@ -30,8 +30,9 @@ static const int64_t MIN_FREE_BYTES = INT64_C(64) << 20;
 
 static bool is_ready_for_handoff(const struct replica *replica)
 {
-    return replica->needs_handoff && replica->leading && replica->state == REPLICA_ONLINE &&
-           log_dir_full(replica->dir) && replica->isr.change == ISR_STEADY;
+    return replica->needs_handoff && replica->role == REPLICA_LEADER &&
+           replica->state == REPLICA_ONLINE && log_dir_full(replica->dir) &&
+           replica->isr.change == ISR_STEADY;
 }
 
 /* Returns true if follower `id` can take over as leader without losing records. It must have the
@@ -115,7 +116,7 @@ static void continue_search(struct replica_manager *manager)
     handoff->candidate = -1;
     bool any_waiting = false;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        bool leads = replica->needs_handoff && replica->leading;
+        bool leads = replica->needs_handoff && replica->role == REPLICA_LEADER;
         if (leads && !log_dir_full(replica->dir)) {
             replica->needs_handoff = false;
         }

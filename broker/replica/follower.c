@@ -562,7 +562,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
                               struct buf *frame)
 {
     struct following *following = replica->following;
-    ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
+    ASSERT(replica->state == REPLICA_ONLINE && replica->role != REPLICA_LEADER);
     bool current =
         following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
     if (!current || log_failed(replica->log) || tiered_follower_intercept(replica, part)) {
@@ -717,10 +717,8 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
 
 void follower_start(struct replica *replica, int32_t source)
 {
-    ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    if (replica->manager->config.rpc == NULL || source < 0) {
-        return;
-    }
+    ASSERT(replica->state == REPLICA_ONLINE && replica->role != REPLICA_LEADER);
+    ASSERT(replica->manager->config.rpc != NULL && source >= 0);
     if (log_last_epoch(replica->log) < 0) {
         /* Without leader epochs, the high watermark is the only safe truncation point. */
         truncate_log(replica, replica->high_watermark);

@@ -86,7 +86,7 @@ struct following {
     struct probe *start_probe;
 };
 
-/* Starts fetching from broker `source`, unless it is -1. The replica must be online. */
+/* Starts fetching from broker `source`. The replica must be online. */
 void follower_start(struct replica *replica, int32_t source);
 /* Stops fetching. Does nothing if the replica is not following a leader. */
 void follower_stop(struct replica *replica);

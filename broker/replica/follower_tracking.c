@@ -143,7 +143,7 @@ int64_t follower_last_fetch_ms(const struct follower *follower)
 
 bool follower_lags(const struct replica *replica, const struct follower *follower)
 {
-    ASSERT(replica->leading);
+    ASSERT(replica->role == REPLICA_LEADER);
     int64_t lag_ms = env_now_ms(replica->manager->env) - caught_up_at(follower);
     return follower->end != log_end(replica->log) &&
            lag_ms > replica->manager->config.replication.lag_time_max_ms;
@@ -170,7 +170,7 @@ int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset
                                    struct read_replica *readers)
 {
     int32_t count = 0;
-    for (int32_t i = 0; replica->leading && i < replica->followers.count; i++) {
+    for (int32_t i = 0; replica->role == REPLICA_LEADER && i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
         if (isr_has(replica, follower->id) && follower->end >= offset &&
             follower->log_start <= offset) {
@@ -185,7 +185,7 @@ int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset
 
 int64_t followers_min_end(const struct replica *replica)
 {
-    ASSERT(replica->leading);
+    ASSERT(replica->role == REPLICA_LEADER);
     int64_t end = replica_local_end(replica);
     FOR_EACH_ITEM(follower, replica->followers) {
         /* The high watermark also waits for a caught-up follower that is not in the ISR yet.
@@ -351,7 +351,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     if (fetch->error != KAFKA_NONE) {
         return false;
     }
-    if (!replica->leading) {
+    if (replica->role != REPLICA_LEADER) {
         return serve_recovering_leader(replica, fetch);
     }
     struct follower *follower = followers_find(replica, fetch->replica_id);

@@ -78,7 +78,7 @@ static void apply_topic(struct space_query *query,
     for (int32_t i = 0; known != NULL && i < topic->partitions.count; i++) {
         struct replica *replica =
             replicas_find(query->manager, &known->id, topic->partitions.items[i].partition_index);
-        struct follower *follower = replica != NULL && replica->leading
+        struct follower *follower = replica != NULL && replica->role == REPLICA_LEADER
                                         ? followers_find(replica, query->call.broker_id)
                                         : NULL;
         if (follower != NULL && !topic->partitions.items[i].is_future_key) {

@@ -97,10 +97,10 @@ void replicas_resign_unlisted(struct replica_manager *manager,
     qsort(led, count, sizeof *led, compare_keys);
     int resigned = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        if (replica->leading &&
+        if (replica->role == REPLICA_LEADER &&
             bsearch(&replica->key, led, count, sizeof *led, compare_keys) == NULL) {
             replica->redirect_after_ms = 0;
-            replica_resign(replica);
+            replica_change_role(replica, ROLE_RESIGN);
             resigned++;
         }
     }

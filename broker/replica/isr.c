@@ -60,7 +60,7 @@ static void drop_change(struct isr *isr)
 
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
 {
-    if (replica->leading && count != replica->isr.count) {
+    if (replica->role == REPLICA_LEADER && count != replica->isr.count) {
         counters_add(replica->manager->env->counters,
                      count < replica->isr.count ? COUNTER_ISR_SHRINKS : COUNTER_ISR_EXPANDS, 1);
     }
@@ -101,7 +101,7 @@ static void propose_change(struct replica *replica, enum isr_change change, int3
     struct replica_manager *manager = replica->manager;
     struct isr *isr = &replica->isr;
     ASSERT(isr->change == ISR_STEADY && isr->proposed == NULL);
-    ASSERT(replica->leading && count > 0);
+    ASSERT(replica->role == REPLICA_LEADER && count > 0);
     isr->change = change;
     isr->proposed = ids;
     isr->proposed_count = count;
@@ -253,7 +253,7 @@ void isr_maybe_shrink(struct replica *replica, int *logged)
 
 static void shrink_if_leading(struct replica *replica)
 {
-    if (replica->leading && replica->state == REPLICA_ONLINE) {
+    if (replica->role == REPLICA_LEADER && replica->state == REPLICA_ONLINE) {
         isr_maybe_shrink(replica, &replica->manager->isr_sender.shrinks_logged);
     }
 }
@@ -343,7 +343,7 @@ static bool handle_partition(struct replica_manager *manager, const struct uuid 
         /* After a reassignment, the metadata update follows promptly. After a handoff, the full
          * disk may keep this broker from receiving it. */
         replica->redirect_after_ms = is_handoff ? 0 : env_now_ms(manager->env) + METADATA_DELAY_MS;
-        replica_resign(replica);
+        replica_change_role(replica, ROLE_RESIGN);
         return false;
     default:
         requeue_change(replica);

@@ -26,7 +26,6 @@
 
 #include "broker/env/history_event.h"
 #include "broker/replica/compaction.h"
-#include "broker/replica/follower.h"
 #include "broker/replica/isr.h"
 #include "broker/replica/log_position_query.h"
 
@@ -127,7 +126,7 @@ static struct recovery_peer *choose_source(const struct leader_recovery *recover
 static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *source, int64_t now)
 {
     struct replica *replica = recovery->replica;
-    ASSERT(!replica->leading && replica->following == NULL);
+    ASSERT(replica->role == REPLICA_COMPARING);
     bool lacks_committed = source->position.high_watermark > log_end(replica->log);
     replica_log_line(replica, lacks_committed ? LOGGER_WARN : LOGGER_INFO,
                      "%s-%d: the log ends at offset %lld (epoch %d), but on broker %d at offset "
@@ -146,7 +145,7 @@ static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *s
     recovery->copied_ms = now;
     /* The source does not know the epochs in which this broker led without appending. */
     log_truncate(replica->log, log_assigned_end(replica->log));
-    follower_start(replica, source->id);
+    replica_change_role(replica, ROLE_COPY);
 }
 
 static bool lacks_committed_records(const struct leader_recovery *recovery)
@@ -177,9 +176,9 @@ static void check_copy(struct leader_recovery *recovery, int64_t now)
     if ((!complete && !stalled) || log_assigned_end(replica->log) != replica_local_end(replica)) {
         return;
     }
-    follower_stop(replica);
-    replica_mark_changed(replica); /* Any conflict with the source has ended. */
     recovery->source = NULL;
+    replica_change_role(replica, ROLE_COMPARE);
+    replica_mark_changed(replica); /* Any conflict with the source has ended. */
     bool gives_up = !complete && now >= recovery->deadline_ms && is_unfenced(replica, source->id) &&
                     !lacks_committed_records(recovery) && !awaits_repair(recovery);
     if (awaits_repair(recovery)) {
@@ -242,7 +241,8 @@ static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_i
 
 bool replica_awaits_stopped_broker(const struct replica *replica)
 {
-    const struct leader_recovery *recovery = replica->leading ? NULL : replica->recovery;
+    const struct leader_recovery *recovery =
+        replica->role == REPLICA_LEADER ? NULL : replica->recovery;
     return recovery != NULL &&
            ARRAY_ANY(peer, recovery->peers, recovery->peer_count,
                      is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id));
@@ -286,14 +286,14 @@ static void report_delay(const struct leader_recovery *recovery, int32_t peer_id
 
 static bool has_appended(const struct replica *replica)
 {
-    return replica->leading && log_assigned_end(replica->log) > replica->epoch_start;
+    return replica->role == REPLICA_LEADER && log_assigned_end(replica->log) > replica->epoch_start;
 }
 
 static void finish(struct replica *replica)
 {
     leader_recovery_end(replica);
     replica->log_confirmed = true;
-    if (!replica->leading) {
+    if (replica->role != REPLICA_LEADER) {
         replica_begin_leading(replica);
     }
 }
@@ -307,7 +307,8 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
     if (source != NULL && replica->isr.change == ISR_STEADY) {
         recovery->started_ms = now;
         recovery->deadline_ms = now + timeout_ms(replica);
-        replica_pause_leading(replica);
+        ASSERT(log_assigned_end(replica->log) == replica->epoch_start);
+        replica_change_role(replica, ROLE_PAUSE);
         begin_copy(recovery, source, now);
     } else if (source == NULL &&
                (has_appended(replica) || find_unanswered(recovery, false, now) == NULL)) {
@@ -369,13 +370,13 @@ static void check_waiting(struct leader_recovery *recovery, int64_t now)
 
 static void check_recovery(struct leader_recovery *recovery, int64_t now)
 {
-    if (recovery->source != NULL) {
+    if (recovery->replica->role == REPLICA_COPYING) {
         report_delay(recovery, recovery->source->id, now);
         check_copy(recovery, now);
     }
-    if (recovery->replica->leading) {
+    if (recovery->replica->role == REPLICA_LEADER) {
         check_leading(recovery, now);
-    } else if (recovery->source == NULL && !recovery->replica->is_loading) {
+    } else if (recovery->replica->role == REPLICA_COMPARING) {
         check_waiting(recovery, now);
     }
 }
@@ -388,7 +389,7 @@ static void on_timer(struct env_timer *timer)
     LIST_FOREACH_ENTRY(recovery, &manager->recoveries.active, struct leader_recovery, node) {
         const struct replica *replica = recovery->replica;
         check_recovery(recovery, now); /* This may free the recovery. */
-        any_waiting = any_waiting || !replica->leading;
+        any_waiting = any_waiting || replica->role != REPLICA_LEADER;
     }
     if (!list_empty(&manager->recoveries.active)) {
         FOR_EACH_BROKER(broker, manager->image) {
@@ -437,13 +438,9 @@ void leader_recovery_on_metadata(struct replica *replica)
     }
 }
 
-bool leader_recovery_start(struct replica *replica)
+bool leader_recovery_on_elected(struct replica *replica)
 {
-    struct replica_manager *manager = replica->manager;
-    ASSERT(!replica->leading && replica->following == NULL);
-    if (replica->recovery != NULL) {
-        return true;
-    }
+    const struct replica_manager *manager = replica->manager;
     if (replica->log_confirmed || replica->replica_count == 1 || manager->image == NULL ||
         timeout_ms(replica) == 0) {
         return false;
@@ -454,6 +451,13 @@ bool leader_recovery_start(struct replica *replica)
         replica->log_confirmed = true;
         return false;
     }
+    return true;
+}
+
+void leader_recovery_start(struct replica *replica)
+{
+    struct replica_manager *manager = replica->manager;
+    ASSERT(replica->role == REPLICA_COMPARING && replica->recovery == NULL);
     struct leader_recovery *recovery = mem_zalloc(sizeof *recovery);
     recovery->replica = replica;
     recovery->committed_end = compaction_committed_offset(replica);
@@ -469,7 +473,6 @@ bool leader_recovery_start(struct replica *replica)
     replica->recovery = recovery;
     list_push(&manager->recoveries.active, &recovery->node);
     leader_recoveries_wake(manager);
-    return true;
 }
 
 void leader_recovery_end(struct replica *replica)

@@ -40,9 +40,11 @@ struct leader_recovery {
     int64_t copied_ms;       /* When `copied_end` last changed. */
 };
 
-/* Starts or continues the recovery of a replica that the metadata names as leader. Returns false if
- * the replica needs none and may lead at once. Otherwise replica_begin_leading is called later. */
-bool leader_recovery_start(struct replica *replica);
+/* Returns true if a replica that the metadata names as leader needs a recovery. An unclean election
+ * confirms the log instead. */
+bool leader_recovery_on_elected(struct replica *replica);
+/* Creates the recovery, which calls replica_begin_leading later. */
+void leader_recovery_start(struct replica *replica);
 /* Frees the replica's recovery, if it has one. */
 void leader_recovery_end(struct replica *replica);
 /* Notes whether the replica's place in the ISR proves that its log is complete. Call after every

@@ -101,7 +101,7 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
         if (replica != NULL) {
             /* A topic that still exists was undeleted under another name. */
             replica->is_held = topic != NULL || held_topic_exists(manager->image, &key->topic_id);
-            replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+            replica_drop(replica, ROLE_TOPIC_DELETED);
         }
         return;
     }

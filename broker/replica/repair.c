@@ -588,7 +588,8 @@ static void prefer_complete_leader(struct repair *repair)
 {
     struct replica *replica = repair->replica;
     int64_t now_ms = env_now_ms(replica->manager->env);
-    if (!replica->leading || replica->isr.change != ISR_STEADY || now_ms < repair->handoff_due_ms) {
+    if (replica->role != REPLICA_LEADER || replica->isr.change != ISR_STEADY ||
+        now_ms < repair->handoff_due_ms) {
         return;
     }
     FOR_EACH_ITEM(follower, replica->followers) {

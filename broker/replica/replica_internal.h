@@ -13,6 +13,7 @@
 #include "broker/replica/peer_contact.h"
 #include "broker/replica/repair.h"
 #include "broker/replica/replica.h"
+#include "broker/replica/role.h"
 #include "broker/replica/set_aside_review.h"
 #include "broker/replica/scan.h"
 #include "broker/replica/statistics.h"
@@ -44,7 +45,7 @@ enum replica_failure {
 /* How far the leader has come in this epoch with comparing its log with the object store. */
 enum store_recovery_state {
     STORE_RECOVERY_NONE,
-    STORE_RECOVERY_STARTED, /* replica->restore is the recovery. It runs while is_loading is set. */
+    STORE_RECOVERY_STARTED, /* replica->restore is the recovery. It runs in REPLICA_LOADING. */
     STORE_RECOVERY_FINISHED
 };
 
@@ -131,16 +132,14 @@ struct replica {
     int32_t acks_one_exposure;
     const int32_t *replica_ids;
     struct isr isr;
+    enum replica_role role; /* Only replica_change_role() assigns it. */
     /* The following fields are used while this broker leads the partition. */
-    bool leading;  /* This broker has begun its leader epoch in the log. */
-    bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
     /* True if another broker should take over as leader, because a full disk made this broker
      * reject an append. */
     bool needs_handoff;
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
-    bool is_loading;             /* A restore fills the log, and the replica leads afterwards. */
     bool lacks_restored_records; /* The follower has not finished its copy for a restore. */
     uint8_t store_recovery;      /* enum store_recovery_state */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
@@ -152,7 +151,7 @@ struct replica {
     int64_t epoch_start_ms;
     struct followers followers;
     struct list lag_node; /* Entry in full_followers.watched. */
-    /* The fetch state, or NULL unless this broker follows the partition. */
+    /* The fetch state, or NULL unless the role is REPLICA_FOLLOWER or REPLICA_COPYING. */
     struct following *following;
     int64_t high_watermark;
     /* The appends (struct replica_append) that wait to be acknowledged, in offset order. */
@@ -260,9 +259,6 @@ const struct image_broker *replicas_broker(const struct replica_manager *manager
 /* Sends a request to another broker or to the controller, with replica.socket.timeout.ms as its
  * timeout. */
 void replicas_send(struct replica_manager *manager, struct rpc_call *call);
-/* Notifies the server, through the lost_leadership callback, that this broker no longer leads the
- * partition. */
-void replica_notify_lost_leadership(const struct replica *replica);
 
 /* This broker's partitions in a list of throttled replicas, in ascending order. */
 struct throttled_partitions {
@@ -286,9 +282,9 @@ void replica_reload_config(struct replica *replica, const char *topic, struct co
 /* Creates, updates or removes the partition's replica on this broker. */
 void replicas_apply_partition(struct replica_manager *manager, const struct image_topic *topic,
                               const struct image_partition *partition, struct config_cache *cache);
-/* Removes the replica and fails its waiting appends with `error`. The struct is freed once the log
- * has been deleted. */
-void replica_drop(struct replica *replica, enum kafka_error error);
+/* Removes the replica. `event` is ROLE_REASSIGNED or ROLE_TOPIC_DELETED. The struct is freed once
+ * the log has been deleted. */
+void replica_drop(struct replica *replica, enum role_event event);
 /* Returns the partition's metadata as this replica has last applied it, or NULL if the replica has
  * been removed with its topic. Requires manager->image. */
 const struct image_partition *replica_metadata(const struct replica *replica);
@@ -399,15 +395,11 @@ void replica_log_isr_change(const struct replica *replica, struct image_ids isr,
 void replica_apply_role(struct replica *replica, const struct image_partition *partition);
 /* Starts leading or following in the current leader epoch. The log must be open. */
 void replica_begin_role(struct replica *replica);
-/* Begins the leader epoch in the log, and serves clients and followers. */
+/* Becomes the leader, or first loads the log from the object store if that is necessary. */
 void replica_begin_leading(struct replica *replica);
-/* Stops serving until the next replica_begin_leading in the same epoch. The leader must not have
- * appended in this epoch, and no ISR change may be pending. */
-void replica_pause_leading(struct replica *replica);
-/* Stops leading or following, and discards the follower states and any pending ISR change. */
-void replica_end_role(struct replica *replica);
-/* Resigns leadership before the metadata names the new leader, and fails waiting requests. */
-void replica_resign(struct replica *replica);
+/* Performs a transition of role.c, which must be legal. The callbacks of waiting requests run last,
+ * so the caller updates the replica's state and leader beforehand. */
+void replica_change_role(struct replica *replica, enum role_event event);
 /* Updates the high watermark, acknowledges the appends that are now complete, and wakes the
  * requests that wait on this replica, such as delayed fetches. */
 void replica_advance(struct replica *replica);

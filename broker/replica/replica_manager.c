@@ -30,8 +30,8 @@ static void on_advance_post(struct env_post *post)
 {
     struct replica *replica = CONTAINER_OF(post, struct replica, advance_post);
     const struct replicas_config *config = &replica->manager->config;
-    bool announce =
-        replica->announce_leader && replica->leading && replica->manager->closed == NULL;
+    bool announce = replica->announce_leader && replica->role == REPLICA_LEADER &&
+                    replica->manager->closed == NULL;
     if (announce) {
         replica->announce_leader = false;
     }
@@ -41,14 +41,6 @@ static void on_advance_post(struct env_post *post)
     }
     if (announce && config->became_leader != NULL) {
         config->became_leader(config->ctx, replica);
-    }
-}
-
-void replica_notify_lost_leadership(const struct replica *replica)
-{
-    const struct replicas_config *config = &replica->manager->config;
-    if (config->lost_leadership != NULL) {
-        config->lost_leadership(config->ctx, replica->topic, replica->key.partition);
     }
 }
 
@@ -72,14 +64,8 @@ static void on_log_failed(void *ctx, struct log *log UNUSED, enum err error,
         dir_assignment_update(replica);
         env_post(replica->manager->env, &replica->manager->misplaced_post);
     }
-    bool was_leader = replica->leading;
-    replica_end_role(replica);
     repair_stop(replica);
-    replica_fail_appends(replica, KAFKA_KAFKA_STORAGE_ERROR);
-    replica_fire_watches(replica);
-    if (was_leader) {
-        replica_notify_lost_leadership(replica);
-    }
+    replica_change_role(replica, ROLE_LOG_FAILED);
 }
 
 static void on_log_full(void *ctx, struct log *log UNUSED)
@@ -87,7 +73,7 @@ static void on_log_full(void *ctx, struct log *log UNUSED)
     struct replica *replica = ctx;
     replica_reject_unwritten(replica);
     follower_advance(replica);
-    if (replica->leading) {
+    if (replica->role == REPLICA_LEADER) {
         handoff_request(replica);
     }
 }
@@ -117,7 +103,7 @@ static void apply_retention(struct replica *replica)
     int64_t start = log_start(replica->log);
     bool is_full = log_dir_full(replica->dir);
     bool is_elected = replica->leader_id == replica->manager->config.broker_id;
-    bool may_delete = replica->leading || (is_full && is_elected);
+    bool may_delete = replica->role == REPLICA_LEADER || (is_full && is_elected);
     if (is_full) {
         follower_request_log_start(replica);
     }
@@ -233,7 +219,7 @@ static void replica_free(struct replica *replica)
     list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
     replica->state = REPLICA_CLOSING;
-    replica_end_role(replica);
+    replica_change_role(replica, ROLE_FREED);
     dir_move_free(replica);
     compaction_forget_copy(replica);
     repair_free(replica);
@@ -326,24 +312,18 @@ static void start_delete(struct replica *replica)
     }
 }
 
-void replica_drop(struct replica *replica, enum kafka_error error)
+void replica_drop(struct replica *replica, enum role_event event)
 {
     struct replica_manager *manager = replica->manager;
     replica_table_remove(manager, replica);
     list_push(&manager->removed, &replica->removed_node);
     list_remove(&replica->misplaced);
-    bool was_leader = replica->leading;
     enum replica_state old_state = replica->state;
     replica->state = REPLICA_CLOSING;
-    replica_end_role(replica);
     replica->deleting = true;
     dir_move_on_replica_dropped(replica);
     compaction_on_replica_dropped(replica);
-    replica_fail_appends(replica, error);
-    replica_fire_watches(replica);
-    if (was_leader) {
-        replica_notify_lost_leadership(replica);
-    }
+    replica_change_role(replica, event);
     if (replica->name_wait != NULL) {
         replica_free(replica);
         replicas_opening_ended(manager);
@@ -375,7 +355,7 @@ static void on_log_closed(void *ctx, enum err error, const struct err_text *text
 static void replica_close(struct replica *replica)
 {
     replica->state = REPLICA_CLOSING;
-    replica_end_role(replica);
+    replica_change_role(replica, ROLE_SHUTDOWN);
     repair_stop(replica);
     replica->manager->closing++;
     log_close(replica->log, on_log_closed, replica);
@@ -482,7 +462,7 @@ void replicas_apply_partition(struct replica_manager *manager, const struct imag
     int32_t index = local_replica_index(manager, partition);
     if (index < 0) {
         if (replica != NULL) {
-            replica_drop(replica, KAFKA_NOT_LEADER_OR_FOLLOWER); /* Reassigned to other brokers. */
+            replica_drop(replica, ROLE_REASSIGNED);
         }
     } else if (replica == NULL) {
         open_replica(manager, topic, partition, index, cache);
@@ -561,15 +541,11 @@ static void stop_background_work(struct replica_manager *manager)
 
 static void shut_down_replica(struct replica *replica)
 {
-    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    if (replica->leading) {
-        replica_notify_lost_leadership(replica);
-    }
     bool failed_open = replica->state == REPLICA_FAILED && replica->log != NULL;
     if (replica->state == REPLICA_ONLINE || failed_open) {
         replica_close(replica);
     } else {
-        replica_end_role(replica);
+        replica_change_role(replica, ROLE_SHUTDOWN);
     }
 }
 

@@ -16,10 +16,9 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
     replica_clamp_high_watermark(replica);
     replica_mark_changed(replica);
     leader_recovery_on_log_loaded(replica);
-    if (is_complete) {
-        replica->is_loading = false;
-    }
-    if (is_complete && replica->recovery == NULL) {
+    if (is_complete && replica->recovery != NULL) {
+        replica_change_role(replica, ROLE_COMPARE);
+    } else if (is_complete) {
         replica_begin_leading(replica);
     }
 }
@@ -28,7 +27,7 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
 static bool is_restored_log_replicated(void *ctx)
 {
     const struct replica *replica = ctx;
-    return replica->leading && replica->isr.count >= replica_min_isr(replica) &&
+    return replica->role == REPLICA_LEADER && replica->isr.count >= replica_min_isr(replica) &&
            followers_min_end(replica) >= log_assigned_end(replica->log);
 }
 
@@ -57,18 +56,17 @@ static bool needs_store_recovery(const struct replica *replica)
 /* Starts or finishes the store recovery. Returns true if the replica must wait for it. */
 static bool recover_from_store(struct replica *replica, const struct restore_target *target)
 {
-    ASSERT(!replica->is_loading);
+    bool must_load = false;
     if (replica->store_recovery == STORE_RECOVERY_NONE && needs_store_recovery(replica)) {
         ASSERT(replica->restore == NULL);
         replica->restore =
             store_recovery_start(replica->manager->config.tier, replica->topic, target);
-        replica->is_loading = replica->restore != NULL;
+        must_load = replica->restore != NULL;
     } else if (replica->store_recovery == STORE_RECOVERY_STARTED) {
         RELEASE_AND_NULL(store_recovery_finish, replica->restore);
     }
-    replica->store_recovery =
-        replica->is_loading ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
-    return replica->is_loading;
+    replica->store_recovery = must_load ? STORE_RECOVERY_STARTED : STORE_RECOVERY_FINISHED;
+    return must_load;
 }
 
 bool replica_is_restoring(const struct replica *replica)
@@ -105,21 +103,21 @@ bool replica_start_restore(struct replica *replica)
     if (recover_from_store(replica, &target)) {
         return true;
     }
+    bool must_load = false;
     if (manager->config.tier != NULL && replica->restore == NULL) {
-        replica->restore =
-            partition_restore_start(manager->config.tier, &target, &replica->is_loading);
+        replica->restore = partition_restore_start(manager->config.tier, &target, &must_load);
     } else if (manager->config.tier == NULL &&
                restores_is_pending(manager->image, &target.topic_id)) {
-        replica->is_loading = true;
+        must_load = true;
         replica_log_line(replica, LOGGER_ERROR,
                          "%s-%d cannot be restored, because this broker lacks "
                          "remote.log.storage.system.enable=true; add the tiered storage settings",
                          replica->topic, target.partition);
     }
-    if (replica->is_loading) {
+    if (must_load) {
         leader_recovery_end(replica); /* The object store has what a late replica could offer. */
     }
-    return replica->is_loading;
+    return must_load;
 }
 
 void replica_stop_restore(struct replica *replica)
@@ -127,5 +125,4 @@ void replica_stop_restore(struct replica *replica)
     partition_restore_stop(replica->restore);
     replica->restore = NULL;
     replica->store_recovery = STORE_RECOVERY_NONE;
-    replica->is_loading = false;
 }

@@ -84,7 +84,7 @@ void replica_log_role_change(const struct replica *replica, const struct image_p
                          replica->topic, replica->key.partition,
                          is_leader ? "became the leader" : "lost leadership",
                          partition->leader_epoch, ids_text(partition->isr).text, reason.text);
-    } else if (replica->leading) {
+    } else if (replica->role == REPLICA_LEADER) {
         log_committed_isr(replica, partition);
     }
 }

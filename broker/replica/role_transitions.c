@@ -78,7 +78,7 @@ bool replica_advance_high_watermark(struct replica *replica)
 {
     /* An update applies configs first. A lower min.insync.replicas must not be combined with a
      * leadership or an ISR that the same update ends. */
-    if (!replica->leading || replica->awaits_update ||
+    if (replica->role != REPLICA_LEADER || replica->awaits_update ||
         replica->isr.count < replica_min_isr(replica)) {
         return false;
     }
@@ -120,7 +120,7 @@ void replica_advance(struct replica *replica)
     if (replica->state != REPLICA_ONLINE) {
         return;
     }
-    if (replica->leading) {
+    if (replica->role == REPLICA_LEADER) {
         adjust_epoch_start(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
         followers_on_log_growth(replica);
@@ -136,22 +136,49 @@ void replica_advance(struct replica *replica)
     replica_fire_watches(replica);
 }
 
-static void set_resigned(struct replica *replica, bool resigned)
+static bool is_fetching_role(enum replica_role role)
 {
-    replica->manager->isolation.resigned_count += (int32_t)resigned - (int32_t)replica->resigned;
-    replica->resigned = resigned;
+    return role == REPLICA_FOLLOWER || role == REPLICA_COPYING;
 }
 
-void replica_begin_leading(struct replica *replica)
+static bool is_idle_role(enum replica_role role)
 {
-    ASSERT(!replica->leading && replica->following == NULL);
-    set_resigned(replica, false);
-    if (replica_start_restore(replica)) {
-        return;
+    return role == REPLICA_UNATTACHED || role == REPLICA_RESIGNED;
+}
+
+static void assert_role_invariants(const struct replica *replica)
+{
+    enum replica_role role = replica->role;
+    const struct leader_recovery *recovery = replica->recovery;
+    ASSERT(role == REPLICA_UNATTACHED || replica->state == REPLICA_ONLINE);
+    ASSERT(is_fetching_role(role) == (replica->following != NULL));
+    ASSERT((role == REPLICA_COPYING) == (recovery != NULL && recovery->source != NULL));
+    ASSERT(role != REPLICA_COMPARING || recovery != NULL);
+    ASSERT(role == REPLICA_LEADER ||
+           (replica->followers.count == 0 && replica->isr.change == ISR_STEADY));
+    if (is_idle_role(role) || role == REPLICA_FOLLOWER) {
+        ASSERT(recovery == NULL && replica->restore == NULL);
+    } else {
+        ASSERT(replica->leader_id == replica->manager->config.broker_id);
     }
+}
+
+static void leave_role(struct replica *replica, enum replica_role old_role)
+{
+    if (is_fetching_role(old_role)) {
+        follower_stop(replica);
+    } else if (old_role == REPLICA_LEADER) {
+        followers_free(&replica->followers);
+        list_remove(&replica->lag_node);
+    } else if (old_role == REPLICA_RESIGNED) {
+        replica->manager->isolation.resigned_count--;
+    }
+}
+
+static void begin_leader_epoch(struct replica *replica)
+{
     log_end_copy(replica->log);
     log_begin_epoch(replica->log, replica->leader_epoch);
-    replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
     replica->epoch_start_ms = env_now_ms(replica->manager->env);
     replica->announce_leader = true;
@@ -163,54 +190,77 @@ void replica_begin_leading(struct replica *replica)
     env_post(replica->manager->env, &replica->advance_post);
 }
 
+/* REPLICA_LOADING needs no work, because only starting a restore shows whether it must load. */
+static void enter_role(struct replica *replica, enum role_event event)
+{
+    enum replica_role role = replica->role;
+    if (role == REPLICA_FOLLOWER) {
+        follower_start(replica, replica->leader_id);
+    } else if (role == REPLICA_COMPARING && replica->recovery == NULL) {
+        leader_recovery_start(replica);
+    } else if (role == REPLICA_COPYING) {
+        follower_start(replica, replica->recovery->source->id);
+    } else if (role == REPLICA_LEADER) {
+        begin_leader_epoch(replica);
+    } else if (is_idle_role(role)) {
+        replica->manager->isolation.resigned_count += role == REPLICA_RESIGNED;
+        leader_recovery_end(replica);
+        replica_stop_restore(replica);
+        if (event != ROLE_LOG_REPLACED) { /* The new log continues without a metadata update. */
+            isr_set(replica, NULL, 0);
+        }
+        tiering_update(replica);
+    }
+}
+
+void replica_change_role(struct replica *replica, enum role_event event)
+{
+    enum replica_role old_role = replica->role;
+    const struct role_transition *transition = role_find_transition(old_role, event);
+    ASSERT(transition != NULL);
+    replica->role = transition->to;
+    leave_role(replica, old_role);
+    enter_role(replica, event);
+    assert_role_invariants(replica);
+
+    const struct replicas_config *config = &replica->manager->config;
+    bool notifies = transition->append_error != KAFKA_NONE;
+    if (notifies) {
+        replica_fail_appends(replica, transition->append_error);
+    }
+    if (transition->fires_watches) {
+        replica_fire_watches(replica);
+    }
+    if (notifies && old_role == REPLICA_LEADER && config->lost_leadership != NULL) {
+        config->lost_leadership(config->ctx, replica->topic, replica->key.partition);
+    }
+}
+
+void replica_begin_leading(struct replica *replica)
+{
+    bool must_load = replica_start_restore(replica);
+    replica_change_role(replica, must_load ? ROLE_LOAD : ROLE_LEAD);
+}
+
 void replica_begin_role(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && replica->log != NULL);
-    if (replica->leading || replica->following != NULL || replica->is_loading) {
-        return; /* The replica is already leading or following in this leader epoch. */
+    if (replica->role == REPLICA_UNATTACHED || replica->role == REPLICA_COMPARING) {
+        log_set_replica_clean_offsets(replica->log, (struct replica_clean_offsets){0});
     }
-    log_set_replica_clean_offsets(replica->log, (struct replica_clean_offsets){0});
+    if (replica->role != REPLICA_UNATTACHED) {
+        return; /* The replica already has a role in this leader epoch. */
+    }
     if (replica->leader_id != replica->manager->config.broker_id) {
         replica->acks_one_exposure = 0; /* A leader that only changes its epoch keeps it. */
-        follower_start(replica, replica->leader_id);
-    } else if (!leader_recovery_start(replica)) {
+        if (replica->leader_id >= 0 && replica->manager->config.rpc != NULL) {
+            replica_change_role(replica, ROLE_FOLLOW);
+        }
+    } else if (leader_recovery_on_elected(replica)) {
+        replica_change_role(replica, ROLE_COMPARE);
+    } else {
         replica_begin_leading(replica);
     }
-}
-
-void replica_pause_leading(struct replica *replica)
-{
-    ASSERT(replica->leading && replica->isr.change == ISR_STEADY);
-    ASSERT(log_assigned_end(replica->log) == replica->epoch_start);
-    replica->leading = false;
-    followers_free(&replica->followers);
-    list_remove(&replica->lag_node);
-    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    replica_fire_watches(replica);
-    replica_notify_lost_leadership(replica);
-}
-
-void replica_end_role(struct replica *replica)
-{
-    set_resigned(replica, false);
-    replica->leading = false;
-    follower_stop(replica);
-    leader_recovery_end(replica);
-    replica_stop_restore(replica);
-    followers_free(&replica->followers);
-    list_remove(&replica->lag_node);
-    isr_set(replica, NULL, 0);
-    tiering_update(replica);
-}
-
-void replica_resign(struct replica *replica)
-{
-    ASSERT(replica->leading);
-    replica_end_role(replica);
-    set_resigned(replica, true);
-    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    replica_fire_watches(replica);
-    replica_notify_lost_leadership(replica);
 }
 
 static void apply_assignment(struct replica *replica, const struct image_partition *partition)
@@ -227,7 +277,7 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
         }
     }
     isr_set(replica, partition->isr.ids, partition->isr.count);
-    if (replica->leading) {
+    if (replica->role == REPLICA_LEADER) {
         followers_rebuild(replica, true);
     }
 }
@@ -235,30 +285,23 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
 void replica_apply_role(struct replica *replica, const struct image_partition *partition)
 {
     bool new_epoch = partition->leader_epoch != replica->leader_epoch;
-    bool was_leader = replica->leading;
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
         return; /* This partition epoch was already applied from an AlterPartition response. */
     }
     replica_log_role_change(replica, partition);
-    if (new_epoch) {
-        replica_end_role(replica);
-    }
     if (!ids_contain(partition->isr, replica->leader_id)) {
         peer_contact_note_removal(replica->manager, replica->leader_id);
     }
     replica->leader_id = partition->leader;
     replica->leader_epoch = partition->leader_epoch;
     replica->partition_epoch = partition->partition_epoch;
+    if (new_epoch) {
+        replica_change_role(replica, ROLE_NEW_EPOCH);
+    }
     apply_assignment(replica, partition);
     leader_recovery_on_metadata(replica);
-    if (new_epoch) {
-        replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    }
-    if (was_leader && new_epoch) {
-        replica_notify_lost_leadership(replica);
-    }
     /* A leader that resigned must not resume the same epoch. */
-    if (replica->state == REPLICA_ONLINE && !replica->resigned) {
+    if (replica->state == REPLICA_ONLINE && replica->role != REPLICA_RESIGNED) {
         replica_begin_role(replica);
         env_post(replica->manager->env, &replica->advance_post);
     }
@@ -281,7 +324,7 @@ enum kafka_error replica_check_for_broker(const struct replica *replica,
             return KAFKA_UNKNOWN_LEADER_EPOCH;
         }
     }
-    if (need_leader && (!replica->leading || replica_redirects_clients(replica))) {
+    if (need_leader && (replica->role != REPLICA_LEADER || replica_redirects_clients(replica))) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     return KAFKA_NONE;
@@ -344,7 +387,7 @@ int32_t replica_isr_count(const struct replica *replica)
 
 int64_t replica_lag(const struct replica *replica)
 {
-    if (replica->state != REPLICA_ONLINE || replica->leading) {
+    if (replica->state != REPLICA_ONLINE || replica->role == REPLICA_LEADER) {
         return 0;
     }
     int64_t reported = replica->following != NULL ? replica->following->leader_high_watermark : -1;
@@ -355,7 +398,7 @@ int64_t replica_lag(const struct replica *replica)
 
 bool replica_high_watermark_known(const struct replica *replica)
 {
-    return !replica->leading || replica->high_watermark >= replica->epoch_start;
+    return replica->role != REPLICA_LEADER || replica->high_watermark >= replica->epoch_start;
 }
 
 void replica_watch(struct replica *replica, struct replica_watch *watch)

@@ -49,8 +49,8 @@ bool replica_is_isolated(const struct replica *replica)
 {
     struct isolation *isolation = &replica->manager->isolation;
     int64_t now = env_now_ms(replica->manager->env);
-    if (!session_expired(isolation, now) || !replica->leading || replica->isr.count <= 1 ||
-        has_recent_isr_fetch(replica, now)) {
+    if (!session_expired(isolation, now) || replica->role != REPLICA_LEADER ||
+        replica->isr.count <= 1 || has_recent_isr_fetch(replica, now)) {
         return false; /* A leader that is the only ISR member cannot have been replaced. */
     }
     if (isolation->detected_ms < 0) {
@@ -115,8 +115,8 @@ void replicas_resign_all(struct replica_manager *manager)
 {
     int count = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        if (replica->leading) {
-            replica_resign(replica);
+        if (replica->role == REPLICA_LEADER) {
+            replica_change_role(replica, ROLE_RESIGN);
             count++;
         }
     }
@@ -140,7 +140,8 @@ static const struct replica *find_if_any_isolated(struct replica_manager *manage
 
 static bool has_outdated_metadata(const struct replica *replica)
 {
-    return replica->resigned && env_now_ms(replica->manager->env) >= replica->redirect_after_ms;
+    return replica->role == REPLICA_RESIGNED &&
+           env_now_ms(replica->manager->env) >= replica->redirect_after_ms;
 }
 
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,

@@ -10,12 +10,12 @@
 struct replica_statistics replica_statistics(const struct replica *replica)
 {
     struct replica_statistics out = {.is_offline = replica->state == REPLICA_FAILED,
-                                     .is_leader =
-                                         replica->state == REPLICA_ONLINE && replica->leading,
+                                     .is_leader = replica->state == REPLICA_ONLINE &&
+                                                  replica->role == REPLICA_LEADER,
                                      .compaction_waits = compaction_is_waiting(replica),
                                      .min_isr = replica_min_isr(replica)};
     out.conflict_offset = replica->following != NULL ? replica->following->conflict_offset : -1;
-    out.is_recovering = replica->recovery != NULL && !replica->leading;
+    out.is_recovering = replica->recovery != NULL && replica->role != REPLICA_LEADER;
     for (int32_t i = 0; i < replica_follower_count(replica); i++) {
         int64_t lag = replica_follower_statistics(replica, i).lag;
         out.follower_lag = lag > out.follower_lag ? lag : out.follower_lag;
@@ -25,7 +25,9 @@ struct replica_statistics replica_statistics(const struct replica *replica)
 
 int32_t replica_follower_count(const struct replica *replica)
 {
-    return replica->state == REPLICA_ONLINE && replica->leading ? replica->followers.count : 0;
+    return replica->state == REPLICA_ONLINE && replica->role == REPLICA_LEADER
+               ? replica->followers.count
+               : 0;
 }
 
 struct follower_statistics replica_follower_statistics(const struct replica *replica, int32_t index)

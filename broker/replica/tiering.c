@@ -14,11 +14,11 @@ static struct tiered_replica_state get_state(void *ctx)
     return (struct tiered_replica_state){
         .settings = &replica->settings->tiered,
         .leader_epoch = replica->leader_epoch,
-        .is_leader =
-            replica->leading && !replica_is_isolated(replica) && !replica_is_restoring(replica),
+        .is_leader = replica->role == REPLICA_LEADER && !replica_is_isolated(replica) &&
+                     !replica_is_restoring(replica),
         .has_session = has_session,
         .high_watermark = replica->high_watermark,
-        .leading_since_ms = replica->leading ? replica->epoch_start_ms : INT64_MAX};
+        .leading_since_ms = replica->role == REPLICA_LEADER ? replica->epoch_start_ms : INT64_MAX};
 }
 
 static void advance_start(void *ctx, int64_t start_offset)

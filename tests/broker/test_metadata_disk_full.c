@@ -208,7 +208,7 @@ static void test_deposed_leader_ignores_old_metadata(void **state)
         brokers_run(t, 15000);
         const struct replica *deposed = brokers_replica(t, led, "b");
         int32_t epoch = deposed->leader_epoch;
-        assert_false(deposed->leading);
+        assert_false(deposed->role == REPLICA_LEADER);
         /* Mark the broker with the full disk as not ready, so that the fixture sends its admin
          * requests to another broker. */
         brokers_get(t, led)->ready = false;
@@ -220,7 +220,7 @@ static void test_deposed_leader_ignores_old_metadata(void **state)
         sim_disk_heal(brokers_get(t, led)->node);
         for (int i = 0; i < 10000; i++) {
             brokers_run(t, 1);
-            assert_false(deposed->leading && deposed->leader_epoch == epoch);
+            assert_false(deposed->role == REPLICA_LEADER && deposed->leader_epoch == epoch);
         }
         three_brokers_free(t);
     }

@@ -100,7 +100,7 @@ static void test_catching_up_checks_each_partition_a_few_times(void **state)
     uint64_t led = 0;
     for (const struct replica *each = leader->replicas->first; each != NULL; each = each->next) {
         assert_int_equal(replica_isr_count(each), THREE_BROKERS);
-        led += each->leading;
+        led += each->role == REPLICA_LEADER;
     }
     assert_in_range(fetch_sessions_check_count(leader->api.fetch_sessions) - before, led, 8 * led);
     three_brokers_free(t);

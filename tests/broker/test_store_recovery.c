@@ -265,7 +265,7 @@ static void a_truncated_log_waits_for_the_store_across_a_crash(void **state UNUS
     brokers_kill(t, 2);
     brokers_start(t, 2);
     brokers_run(t, 4 * TIMEOUT_MS);
-    assert_true(brokers_replica(t, 2, "t")->is_loading);
+    assert_true(brokers_replica(t, 2, "t")->role == REPLICA_LOADING);
     sim_store_set_fault(t->sim, NO_FAULT);
     brokers_run(t, TIMEOUT_MS);
     assert_int_equal(brokers_read(t, 2, "t", 0), 4);
@@ -276,7 +276,7 @@ static void an_operator_can_give_up_a_replacement(void **state UNUSED)
     stall_after_truncation();
     brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.election.timeout.ms", "0");
     brokers_run(t, BACKUP_MS);
-    assert_true(brokers_replica(t, 2, "t")->leading);
+    assert_true(brokers_replica(t, 2, "t")->role == REPLICA_LEADER);
 }
 
 static void damage_in_every_compacted_replica_is_repaired(void **state UNUSED)

@@ -439,7 +439,7 @@ static void poll_topic(struct simulation *run, struct known_topic *topic)
             if (replica->backup != NULL) {
                 note_holder(server, &topic->partitions[i], replica);
             }
-            if (replica->leading && replica->backup != NULL &&
+            if (replica->role == REPLICA_LEADER && replica->backup != NULL &&
                 !exempt(EXEMPT_DISCARDED_BACKUP, may_be_discarded(run, topic)) &&
                 replica->leader_epoch >= topic->partitions[i].reported_leader_epoch) {
                 check_report(server, topic, replica);

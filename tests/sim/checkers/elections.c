@@ -223,7 +223,7 @@ static void check_history(struct election_checker *self, const struct server *se
 static void check_loss_is_reported(void *ctx, struct replica *replica)
 {
     struct election_checker *self = ctx;
-    if (!replica->leading) {
+    if (replica->role != REPLICA_LEADER) {
         return;
     }
     FOR_EACH(election, self->reported, self->reported_count) {
@@ -291,7 +291,7 @@ static void check_leader(void *ctx, struct replica *replica)
     struct election_checker *self = ctx;
     struct committed_log *committed = committed_log_of(self, replica);
     store_recovery_check(self->run, &self->backups, replica, &self->status);
-    if (committed == NULL || !replica->leading || replica_log(replica) == NULL ||
+    if (committed == NULL || replica->role != REPLICA_LEADER || replica_log(replica) == NULL ||
         replica->leader_epoch < committed->leader_epoch ||
         !faults_explain_loss(self->run, (int)(committed - self->logs))) {
         return;
@@ -422,7 +422,7 @@ static void check_recovered(void *ctx, struct replica *replica)
         exempt(EXEMPT_BLOCKED_RESTORE, remote_history_blocks_restore(self->run, replica))) {
         return;
     }
-    if (leader == NULL || !leader->leading ||
+    if (leader == NULL || leader->role != REPLICA_LEADER ||
         (!isr_has(leader, id) &&
          !exempt(EXEMPT_CONFLICTING_FOLLOWER, replica_statistics(replica).conflict_offset >= 0) &&
          !exempt(EXEMPT_DAMAGED_LEADER, log_damage_count(leader->log) > 0) &&

@@ -126,7 +126,7 @@ static bool has_working_leader(const struct simulation *run, const char *topic,
                                        ? NULL
                                        : server_find_replica(&run->servers[partition->leader - 1],
                                                              topic, partition->partition);
-    return leader != NULL && leader->leading && log_damage_count(leader->log) == 0;
+    return leader != NULL && leader->role == REPLICA_LEADER && log_damage_count(leader->log) == 0;
 }
 
 /* A new replica of a tiered partition needs the metadata of the remote segments too. */

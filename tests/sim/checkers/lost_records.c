@@ -85,7 +85,8 @@ static void check_range(struct loss_checker *self, const struct replica *replica
             problem = "has an intact copy";
         } else if (log_end(other->log) <= first && self->held_end[i][tracked] > first) {
             problem = "has given up its copy";
-        } else if (other->leading && intact == first && log_damage_count(other->log) == 0) {
+        } else if (other->role == REPLICA_LEADER && intact == first &&
+                   log_damage_count(other->log) == 0) {
             problem = "leads with a complete log";
         }
         if (problem != NULL) {
@@ -202,7 +203,7 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
 {
     const struct replica *replica = recovery->replica;
     const struct replica_manager *manager = replica->manager;
-    if (!replica->leading || self->has_ended ||
+    if (replica->role != REPLICA_LEADER || self->has_ended ||
         env_now_ms(manager->env) - recovery->started_ms <
             manager->config.replication.leader_recovery_timeout_ms) {
         return;
@@ -342,7 +343,7 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
     for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
         const struct log_damage *range = log_damage_at(replica->log, i);
         *start = range->first_offset <= log_local_start(replica->log) ? *range : *start;
-        if (range->state == LOG_DAMAGE_NO_COPY && replica->leading &&
+        if (range->state == LOG_DAMAGE_NO_COPY && replica->role == REPLICA_LEADER &&
             log_assigned_end(replica->log) > replica->high_watermark) {
             history_lost(self->run->history, tracked->name, range->first_offset,
                          range->next_offset);

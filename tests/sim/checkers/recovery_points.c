@@ -233,8 +233,9 @@ static void poll_partition(struct simulation *run, struct backed_up_partition *p
     }
     const struct replica *leader = replicas_find(run->servers[state->leader - 1].broker->replicas,
                                                  &partition->topic_id, partition->index);
-    if (leader != NULL && leader->leading && leader->leader_epoch == state->leader_epoch &&
-        replica_log(leader) != NULL && leader->backup != NULL) {
+    if (leader != NULL && leader->role == REPLICA_LEADER &&
+        leader->leader_epoch == state->leader_epoch && replica_log(leader) != NULL &&
+        leader->backup != NULL) {
         note_origin(partition, leader);
         note_report(run, partition, leader);
     }

@@ -358,7 +358,7 @@ bool remote_history_blocks_restore(const struct simulation *run, const struct re
 
 bool remote_history_blocks_leader(const struct simulation *run, const struct replica *replica)
 {
-    return replica->store_recovery == STORE_RECOVERY_STARTED && replica->is_loading &&
+    return replica->store_recovery == STORE_RECOVERY_STARTED && replica->role == REPLICA_LOADING &&
            has_lost_metadata(run, replica);
 }
 

@@ -264,10 +264,10 @@ static int64_t lowest_next_high_watermark(const struct replica *replica,
     /* A follower that has lost the segment with its high watermark has no committed record left.
      * Its log restarts if the remaining ones diverge. So does that of an elected leader that still
      * copies. */
-    bool may_restart = high < log_local_start(log) && !replica->leading &&
+    bool may_restart = high < log_local_start(log) && replica->role != REPLICA_LEADER &&
                        faults_has_lost_segment(server, tracked);
-    if (exempt(EXEMPT_REPLACED_LOG,
-               replica->store_recovery == STORE_RECOVERY_STARTED && !replica->leading)) {
+    if (exempt(EXEMPT_REPLACED_LOG, replica->store_recovery == STORE_RECOVERY_STARTED &&
+                                        replica->role != REPLICA_LEADER)) {
         return 0;
     }
     bool may_fall = high <= first || may_restart;

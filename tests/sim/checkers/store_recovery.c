@@ -60,7 +60,7 @@ void store_recovery_check(struct simulation *run, struct backup_reports *reports
         *report = (struct backup_report){.key = replica->key};
     }
     /* The other checkers judge a leader whose election claimed to be clean. */
-    if (replica->leading && replica->leader_epoch > report->leader_epoch) {
+    if (replica->role == REPLICA_LEADER && replica->leader_epoch > report->leader_epoch) {
         if (replica_metadata(replica)->clean_since_epoch > report->leader_epoch ||
             replica_metadata(replica)->recovery == IMAGE_RECOVERING) {
             check_new_leader(run, report, replica, status);
@@ -74,7 +74,8 @@ void store_recovery_check(struct simulation *run, struct backup_reports *reports
     if (current->leader_epoch == report->leader_epoch || current->leader < 0) {
         report->seen_us = sim_now_us(run->sim);
     }
-    int64_t end_offset = replica->leading ? replica_backup(replica).status.end_offset : -1;
+    int64_t end_offset =
+        replica->role == REPLICA_LEADER ? replica_backup(replica).status.end_offset : -1;
     if (replica->leader_epoch == current->leader_epoch && end_offset >= 0) {
         report->end_offset = end_offset;
         report->last_epoch = log_epoch_at(replica->log, end_offset - 1);
