@@ -36,7 +36,7 @@ def parse_options():
     parser.add_argument('--no-kafka', action='store_true', help='leave Kafka out of the systems')
     parser.add_argument('--pairs', type=int, default=3, metavar='N', help='the runs of Barnabas and of the baseline (default: 3)')
     parser.add_argument('--kafka-runs', type=int, default=1, metavar='N', help="Kafka's runs, which share one warm cluster (default: 1)")
-    parser.add_argument('--warm-up', type=float, default=30, metavar='SECONDS', help="the limit on each of Kafka's warm-ups (default: 30)")
+    parser.add_argument('--warm-up', type=float, default=45, metavar='SECONDS', help="the limit on each of Kafka's warm-ups (default: 45)")
     parser.add_argument('--barnabasd', default=BARNABASD, metavar='FILE', help='the broker to measure')
     parser.add_argument('--baseline', default='2d7334c5', metavar='FILE', help='the earlier barnabasd (default: a build of commit 2d7334c5)')
     parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for Barnabas, but not for the baseline')

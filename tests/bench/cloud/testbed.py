@@ -65,17 +65,16 @@ class Load(Program):
 
 
 class CpuTimes:
-    """The CPU seconds of a node so far. `threads` and `total` leave out the JIT compilers."""
+    """The CPU seconds of a node so far. `threads` and `compilers` are by thread id. `total` leaves out the JIT compilers."""
 
     def __init__(self, node):
-        self.threads, self.compilers = {}, 0
+        self.threads, self.compilers = {}, {}
         for task in glob.glob('/proc/%d/task/*' % node.process.pid):
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread has exited.
-                if 'CompilerThre' in read(task + '/comm'):
-                    self.compilers += thread_cpu_s(task)
-                else:
-                    self.threads[task] = thread_cpu_s(task)
-        self.total = process_cpu_s(node.process.pid) - self.compilers
+                kind = self.compilers if 'CompilerThre' in read(task + '/comm') else self.threads
+                kind[int(os.path.basename(task))] = thread_cpu_s(task)
+        self.compiling = sum(self.compilers.values())
+        self.total = process_cpu_s(node.process.pid) - self.compiling
 
     def busiest_since(self, earlier):
         return max(seconds - earlier.threads.get(task, 0) for task, seconds in self.threads.items())
@@ -169,19 +168,29 @@ class Testbed:
         times = list(zip(before, map(CpuTimes, self.nodes)))
         result.busiest_cpu_s = sum(end.busiest_since(start) for start, end in times)
         result.total_cpu_s = sum(end.total - start.total for start, end in times)
-        result.compiler_cpu_s = sum(end.compilers - start.compilers for start, end in times)
+        result.compiler_cpu_s = sum(end.compiling - start.compiling for start, end in times)
         return result
+
+    def set_compiler_priority(self, nice):
+        for node in self.nodes:
+            for thread_id in CpuTimes(node).compilers:
+                with contextlib.suppress(PermissionError):  # Without root, the warm-up is only slower.
+                    os.setpriority(os.PRIO_PROCESS, thread_id, nice)
 
     def warm_up_jvm(self, *loads):
         """Runs the loads on Kafka until its compilers are nearly idle, or until the time for that is up."""
-        start, requests = time.monotonic(), 0
-        while self.is_kafka:
+        if not self.is_kafka:
+            return
+        start, requests, nice = time.monotonic(), 0, os.nice(0)
+        self.set_compiler_priority(nice - 10)  # Dozens of busy threads would leave the compilers little time.
+        while True:
             result = self.run(WARM_UP_ROUND_S, *loads)
             requests += result.requests
             share, elapsed_s = result.compiler_cpu_s / (result.compiler_cpu_s + result.total_cpu_s), time.monotonic() - start
             if share < WARM_COMPILER_SHARE or elapsed_s >= self.system.max_warm_up_s:
-                progress(f'  warmed up with {requests:,} requests in {elapsed_s:.0f} s; the compilers still took {share:.0%} of the CPU time')
-                return
+                break
+        self.set_compiler_priority(nice)
+        progress(f'  warmed up with {requests:,} requests in {elapsed_s:.0f} s; the compilers still took {share:.0%} of the CPU time')
 
     def wait_for_idle_disks(self):
         """Waits for the end of one-time work, such as preparing a journal."""
