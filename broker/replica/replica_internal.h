@@ -120,6 +120,7 @@ struct replica {
      * "-stray". */
     bool stray_removed;
     bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
+    enum replica_role role; /* Only replica_change_role() assigns it. */
     const struct replica_settings *settings;
     /* Partition state from the metadata image. */
     int32_t leader_id;
@@ -132,7 +133,6 @@ struct replica {
     int32_t acks_one_exposure;
     const int32_t *replica_ids;
     struct isr isr;
-    enum replica_role role; /* Only replica_change_role() assigns it. */
     /* The following fields are used while this broker leads the partition. */
     /* True if another broker should take over as leader, because a full disk made this broker
      * reject an append. */
