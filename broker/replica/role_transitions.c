@@ -209,6 +209,8 @@ static void enter_role(struct replica *replica, enum role_event event)
         if (event != ROLE_LOG_REPLACED) { /* The new log continues without a metadata update. */
             isr_set(replica, NULL, 0);
         }
+    }
+    if (is_idle_role(role) || event == ROLE_PAUSE) {
         tiering_update(replica);
     }
 }

@@ -5,6 +5,7 @@
 #include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
 #include "console/cluster/stored_copies.h"
@@ -413,6 +414,15 @@ static void a_clean_election_does_not_wait(void **state UNUSED)
     assert_int_equal(brokers_produce_at(t, next, "t"), KAFKA_NONE);
 }
 
+/* The review cancels an upload from a log that leader recovery may truncate. */
+static void a_paused_leader_wakes_the_tier(void **state UNUSED)
+{
+    struct replica *leader = brokers_replica(t, brokers_leader(t, "t"), "t");
+    assert_true(list_empty(&leader->backup->review_node));
+    replica_change_role(leader, ROLE_PAUSE);
+    assert_false(list_empty(&leader->backup->review_node));
+}
+
 static void a_sole_replica_waits_only_once(void **state UNUSED)
 {
     char path[128];
@@ -545,6 +555,7 @@ int main(void)
         TEST(the_preview_of_a_second_election_matches_the_load),
         TEST(a_loss_is_recognized_after_the_descriptions_return),
         TEST(a_clean_election_does_not_wait),
+        TEST(a_paused_leader_wakes_the_tier),
         TEST(a_sole_replica_waits_only_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
