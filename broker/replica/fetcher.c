@@ -26,10 +26,8 @@
 #include "broker/replica/fetcher.h"
 
 #include "broker/metrics/counters.h"
-#include "broker/replica/compaction.h"
-#include "broker/replica/follower.h"
+#include "broker/replica/fetcher_internal.h"
 #include "broker/replica/peer_contact.h"
-#include "broker/replica/repair.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
@@ -40,58 +38,11 @@ enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
 enum { FIRST_BACKOFF_MS = 10, WRITE_WAIT_MS = 1000 };
 /* For SHORT_WAIT_PERIOD_MS after a partition has arrived, fetches wait for SHORT_WAIT_MS. */
 enum { SUPERSEDE_DELAY_MS = 10, SHORT_WAIT_MS = 25, SHORT_WAIT_PERIOD_MS = 100 };
-enum { READY_CHECK_MS = 500 }; /* For a partition that waits for an event and not for a time. */
 /* A request must list all partitions that left. Beyond this many slices, a new session begins. */
 enum { FORGOTTEN_SLICES_MAX = 8 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
 enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6, CHECKS_PER_MS = 50 };
-/* A self-healing move fetches as much as its rate allows in this time. Such a fetch also waits no
- * longer, so that the next move can join without superseding it, which would waste its bytes. */
-enum { MOVE_STEP_MS = 50 };
-
-struct fetch_call {
-    struct fetcher *fetcher;
-    struct rpc_call rpc;
-    struct arena arena; /* Owns the memory of the request. */
-};
-
-struct fetcher {
-    struct replica_manager *manager;
-    struct list node; /* Entry in manager->fetchers. */
-    int32_t source;
-    enum rpc_channel channel;
-    /* The partitions that this fetcher replicates. Those in the session are near the back. */
-    struct list members;
-    int32_t member_count;
-    int32_t writing_count; /* The number of partitions with unfinished disk writes. */
-    int64_t writes_due_ms; /* When the fetcher stops waiting for them. */
-    /* Fetch session state. */
-    int32_t session_id;
-    int32_t session_epoch; /* The epoch of the next request; 0 means a full fetch. */
-    int32_t session_count; /* The number of partitions in the session. */
-    /* Partitions whose fetch position may have changed since the last Fetch request. */
-    struct list pending;
-    struct list joining; /* Partitions that wait for room in a request, oldest first. */
-    struct heap delayed; /* Partitions that are not ready, by the time of their next check. */
-    bool has_grown;      /* The last request enlarged the session. */
-    bool lists_all;      /* The next full fetch must list every partition. */
-    bool is_long_poll;   /* The last request may wait for longer than SHORT_WAIT_MS. */
-    int64_t short_wait_until_ms;
-    struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
-    bool sent;
-    int64_t due_ms; /* When the in-flight request's max_wait_ms ends. */
-    int64_t responded_ms;
-    int32_t overdue_doublings;
-    struct fetch_call calls[2];
-    struct fetch_call *current; /* These two point into `calls`. */
-    struct fetch_call *superseded;
-    int32_t failures;
-    int64_t retry_at_ms;
-    struct env_timer timer;
-    struct env_timer supersede_timer;
-    struct env_post send_post;
-};
 
 int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures)
 {
@@ -112,85 +63,6 @@ int64_t replicas_fetch_slice(const struct replica_manager *manager)
 static void fetcher_wake(struct fetcher *fetcher)
 {
     env_post(fetcher->manager->env, &fetcher->send_post);
-}
-
-static void dequeue(struct following *following)
-{
-    list_remove(&following->pending);
-    if (heap_node_linked(&following->delay)) {
-        heap_remove(&following->fetcher->delayed, &following->delay);
-    }
-}
-
-static void enqueue(struct following *following, struct list *before)
-{
-    dequeue(following);
-    list_push(before, &following->pending);
-}
-
-static void delay(struct following *following, int64_t now_ms)
-{
-    dequeue(following);
-    heap_push(&following->fetcher->delayed, &following->delay,
-              following->retry_at_ms > now_ms ? following->retry_at_ms : now_ms + READY_CHECK_MS);
-}
-
-/* Queues the session's partitions to be sent again. They keep their order and go behind the joining
- * partitions, which a session that keeps failing would otherwise never reach. */
-static void requeue_session(struct fetcher *fetcher, bool keeps_session)
-{
-    struct list *before = &fetcher->joining;
-    struct list *node = fetcher->members.prev;
-    for (int32_t left = fetcher->session_count; left > 0; node = node->prev) {
-        ASSERT(node != &fetcher->members);
-        struct following *following = CONTAINER_OF(node, struct following, node);
-        left -= following->in_session;
-        following->last_sent.leader_epoch = -1;
-        if (following->in_session && (!keeps_session || list_empty(&following->pending))) {
-            following->in_session = keeps_session;
-            enqueue(following, before);
-            before = &following->pending;
-        }
-    }
-}
-
-/* `replica` may be NULL. */
-static bool is_in_session(const struct fetcher *fetcher, const struct replica *replica)
-{
-    return replica != NULL && replica->following != NULL &&
-           replica->following->fetcher == fetcher && replica->following->in_session;
-}
-
-static void handle_partition(const struct fetch_call *call, const struct uuid *topic_id,
-                             const struct fetch_response_partition *part, struct buf *frame)
-{
-    struct fetcher *fetcher = call->fetcher;
-    struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
-    if (!is_in_session(fetcher, replica)) {
-        /* The partition left or rejoined the fetch session after the request was sent, so its data
-         * is stale. */
-        return;
-    }
-    fetcher_mark_changed(replica);
-    if (call->rpc.is_superseded) {
-        /* The data may be older than a later response. The leader repeats records and errors, but
-         * repeats its offsets only for a partition that is new in the session. */
-        replica->following->must_rejoin = true;
-    } else if (follower_handle_response(replica, part, frame) && is_in_session(fetcher, replica)) {
-        /* Move the partition to the back, so that it cannot use up every response's size limit. */
-        list_remove(&replica->following->node);
-        list_push(&fetcher->members, &replica->following->node);
-    }
-}
-
-static void handle_partitions(const struct fetch_call *call, const struct client_result *result)
-{
-    const struct fetch_response *response = result->response;
-    FOR_EACH_ITEM(topic, response->responses) {
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            handle_partition(call, &topic->topic_id, &topic->partitions.items[k], result->frame);
-        }
-    }
 }
 
 static void back_off(struct fetcher *fetcher, const char *reason)
@@ -249,9 +121,9 @@ static void handle_superseded(struct fetcher *fetcher, const struct client_resul
         cancel_fetch(fetcher); /* The lost response may have had offsets of any partition. */
     } else if (response->error_code != KAFKA_NONE) {
         /* Barnabas 0.9.0 forgets the changes that it had collected for the failed request. */
-        requeue_session(fetcher, true);
+        fetcher_session_requeue(fetcher, true);
     } else {
-        handle_partitions(fetcher->superseded, result);
+        fetcher_session_apply(fetcher->superseded, result);
     }
 }
 
@@ -287,183 +159,16 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     }
     fetcher->failures = 0;
     update_session(fetcher, response->session_id);
-    handle_partitions(fetcher->current, result);
-}
-
-static bool is_unchanged_in_session(const struct replica *replica)
-{
-    const struct following *following = replica->following;
-    return following->in_session && following->last_sent.offset == replica_local_end(replica) &&
-           following->last_sent.log_start == log_durable_start(replica->log) &&
-           following->last_sent.clean_offset == compaction_reported_offset(replica) &&
-           following->last_sent.needs_copy == repair_needs_copy(replica) &&
-           following->last_sent.is_damaged == (replica->repair != NULL) &&
-           following->last_sent.leader_epoch == replica->leader_epoch &&
-           following->last_sent.last_epoch == log_last_epoch(replica->log);
-}
-
-static void fill_partition(struct fetcher *fetcher, struct replica *replica,
-                           struct fetch_request_partition *part)
-{
-    struct following *following = replica->following;
-    following->last_sent.offset = replica_local_end(replica);
-    following->last_sent.log_start = log_durable_start(replica->log);
-    following->last_sent.clean_offset = compaction_reported_offset(replica);
-    following->last_sent.needs_copy = repair_needs_copy(replica);
-    following->last_sent.is_damaged = replica->repair != NULL;
-    following->last_sent.leader_epoch = replica->leader_epoch;
-    following->last_sent.last_epoch = log_last_epoch(replica->log);
-    if (!following->in_session) {
-        following->in_session = true;
-        following->must_rejoin = false;
-        fetcher->session_count++;
-        fetcher->has_grown = true;
-        list_remove(&following->node);
-        list_push(&fetcher->members, &following->node);
-    }
-    ASSERT(following->last_sent.offset == log_assigned_end(replica->log));
-    wire_struct_defaults(&wire_struct_fetch_request_partition, part);
-    part->partition = replica->key.partition;
-    part->current_leader_epoch = following->last_sent.leader_epoch;
-    part->fetch_offset = following->last_sent.offset;
-    part->last_fetched_epoch = following->last_sent.last_epoch;
-    part->log_start_offset = following->last_sent.log_start;
-    part->clean_offset = following->last_sent.clean_offset;
-    part->needs_copy = following->last_sent.needs_copy;
-    part->is_damaged = following->last_sent.is_damaged;
-    part->partition_max_bytes = fetcher->manager->config.replication.fetch_max_bytes;
-    part->high_watermark = replica->high_watermark;
-}
-
-static void limit_move(const struct replica *replica, struct fetch_request_partition *part,
-                       int64_t *wake_ms)
-{
-    int64_t rate = follower_move_rate(replica);
-    if (rate == 0) {
-        return;
-    }
-    int64_t step_bytes = rate / (1000 / MOVE_STEP_MS) + 1;
-    if (step_bytes < part->partition_max_bytes) {
-        part->partition_max_bytes = (int32_t)step_bytes;
-    }
-    int64_t end_ms = env_now_ms(replica->manager->env) + MOVE_STEP_MS;
-    *wake_ms = end_ms < *wake_ms ? end_ms : *wake_ms;
-}
-
-/* Removes the partition from the session. The next request lists it as forgotten. */
-static void leave_session(struct fetcher *fetcher, struct replica *replica)
-{
-    if (replica->following->in_session) {
-        replica->following->in_session = false;
-        fetcher->session_count--;
-        ASSERT(fetcher->session_count >= 0);
-        bytes_append(&fetcher->forgotten, &replica->key, sizeof replica->key);
-    }
+    fetcher_session_apply(fetcher->current, result);
 }
 
 /* Prepares a full fetch, which also closes the leader's previous session. */
 static void begin_session(struct fetcher *fetcher)
 {
     cancel_fetch(fetcher);
-    requeue_session(fetcher, false);
-    fetcher->session_count = 0;
-    fetcher->forgotten.size = 0;
-}
-
-/* Makes a slice of the joining partitions pending. Those whose delay is over queue behind them. */
-static void admit_partitions(struct fetcher *fetcher, int64_t now_ms)
-{
-    int64_t limit = fetcher->lists_all ? INT64_MAX : replicas_fetch_slice(fetcher->manager);
-    for (int64_t i = 0; i < limit; i++) {
-        struct heap_node *first = heap_first(&fetcher->delayed);
-        if (first != NULL && first->key <= now_ms) {
-            enqueue(CONTAINER_OF(first, struct following, delay), &fetcher->joining);
-        }
-        if (list_empty(&fetcher->joining)) {
-            return;
-        }
-        list_push(&fetcher->pending, list_pop(&fetcher->joining));
-    }
-}
-
-/* Adds to `request` the partitions that are ready to fetch and whose fetch position has changed.
- * Adjacent partitions of a topic share one topic entry. Lowers *wake_ms to the earliest time at
- * which another partition can be added. */
-static void add_partitions(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
-{
-    int64_t now = env_now_ms(fetcher->manager->env);
-    int32_t limit = 0;
-    admit_partitions(fetcher, now);
-    fetcher->has_grown = false;
-    LIST_FOREACH(node, &fetcher->pending) {
-        limit++;
-    }
-    struct fetch_request_partition *parts =
-        arena_array(&fetcher->current->arena, (size_t)limit, sizeof *parts);
-    ITEMS_RESERVE_EXACT(&fetcher->current->arena, request->topics, limit);
-    request->topics.count = 0;
-    LIST_FOREACH(node, &fetcher->pending) {
-        struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
-        struct fetch_request_topic *topic = NULL;
-        follower_maybe_pause(replica, now);
-        if (!follower_ready(replica, now)) {
-            leave_session(fetcher, replica);
-            delay(replica->following, now);
-            continue;
-        }
-        if (replica->following->in_session && replica->following->must_rejoin) {
-            leave_session(fetcher, replica);
-            enqueue(replica->following, &fetcher->joining);
-            continue;
-        }
-        list_remove(&replica->following->pending);
-        if (is_unchanged_in_session(replica)) {
-            continue;
-        }
-        if (request->topics.count > 0) {
-            topic = &request->topics.items[request->topics.count - 1];
-        }
-        if (topic == NULL || !uuid_equal(&topic->topic_id, &replica->key.topic_id)) {
-            topic = &request->topics.items[request->topics.count++];
-            wire_struct_defaults(&wire_struct_fetch_request_topic, topic);
-            topic->topic_id = replica->key.topic_id;
-            topic->partitions.items = parts;
-            topic->partitions.count = 0;
-        }
-        fill_partition(fetcher, replica, parts);
-        limit_move(replica, parts++, wake_ms);
-        topic->partitions.count++;
-    }
-    const struct heap_node *first = heap_first(&fetcher->delayed);
-    if (!list_empty(&fetcher->joining)) {
-        *wake_ms = now;
-    } else if (first != NULL && first->key < *wake_ms) {
-        *wake_ms = first->key > now ? first->key : now;
-    }
-}
-
-/* Fills the request's forgotten_topics_data with the partitions that left the fetch session. Each
- * is sent only once, because a lost request is followed by a full fetch. */
-static void add_forgotten(struct fetcher *fetcher, struct fetch_request *request)
-{
-    const struct replica_key *keys = (const void *)fetcher->forgotten.data;
-    size_t count = fetcher->forgotten.size / sizeof *keys;
-    __typeof__(request->forgotten_topics_data.items) topics =
-        arena_array(&fetcher->current->arena, count, sizeof *topics);
-    request->forgotten_topics_data.items = topics;
-    for (size_t i = 0; i < count; i++) {
-        /* The leader applies removals after additions, so it would drop a rejoined partition. */
-        if (!is_in_session(fetcher,
-                           replicas_find(fetcher->manager, &keys[i].topic_id, keys[i].partition))) {
-            topics->topic_id = keys[i].topic_id;
-            topics->partitions.items =
-                arena_dup(&fetcher->current->arena, &keys[i].partition, sizeof(int32_t));
-            topics->partitions.count = 1;
-            topics++;
-        }
-    }
-    request->forgotten_topics_data.count = (int32_t)(topics - request->forgotten_topics_data.items);
-    fetcher->forgotten.size = 0;
+    fetcher_session_requeue(fetcher, false);
+    ASSERT(fetcher->session_count == 0);
+    bytes_free(&fetcher->forgotten);
 }
 
 static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
@@ -481,7 +186,6 @@ static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 static void send_fetch(struct fetcher *fetcher)
 {
     struct replica_manager *manager = fetcher->manager;
-    int64_t wake_ms = INT64_MAX;
     arena_free(&fetcher->current->arena);
     struct fetch_request *request = arena_alloc(&fetcher->current->arena, sizeof *request);
     wire_defaults(&wire_fetch_request, request);
@@ -490,7 +194,8 @@ static void send_fetch(struct fetcher *fetcher)
         forgotten > FORGOTTEN_SLICES_MAX * replicas_fetch_slice(manager)) {
         begin_session(fetcher);
     }
-    add_partitions(fetcher, request, &wake_ms);
+    int64_t wake_ms = fetcher_session_review(fetcher);
+    fetcher_session_fill(fetcher->current, request, &wake_ms);
     if (fetcher->session_count == 0) { /* No partition is ready, so abandon the session. */
         fetcher->session_epoch = 0;
         if (wake_ms != INT64_MAX) {
@@ -502,7 +207,6 @@ static void send_fetch(struct fetcher *fetcher)
     request->replica_state.replica_epoch = replicas_broker_epoch(manager);
     request->session_id = fetcher->session_id;
     request->session_epoch = fetcher->session_epoch;
-    add_forgotten(fetcher, request);
     request->max_wait_ms = max_wait_ms(fetcher, wake_ms);
     request->min_bytes = manager->config.replication.fetch_min_bytes;
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
@@ -629,18 +333,10 @@ void fetcher_mark_changed(struct replica *replica)
     struct fetcher *fetcher = following->fetcher;
     struct env *env = replica->manager->env;
     ASSERT(fetcher != NULL);
-    if (following->in_session) {
-        enqueue(following, &fetcher->pending);
-    } else if (!follower_ready(replica, env_now_ms(env))) {
-        delay(following, env_now_ms(env));
-    } else if (list_empty(&following->pending)) {
-        enqueue(following, &fetcher->joining);
-        if (follower_move_rate(replica) == 0) {
-            fetcher->short_wait_until_ms = env_now_ms(env) + SHORT_WAIT_PERIOD_MS;
-            if (fetcher->sent && fetcher->is_long_poll &&
-                !env_timer_armed(&fetcher->supersede_timer)) {
-                env_timer_after(env, &fetcher->supersede_timer, SUPERSEDE_DELAY_MS);
-            }
+    if (fetcher_session_queue(following) && follower_move_rate(replica) == 0) {
+        fetcher->short_wait_until_ms = env_now_ms(env) + SHORT_WAIT_PERIOD_MS;
+        if (fetcher->sent && fetcher->is_long_poll && !env_timer_armed(&fetcher->supersede_timer)) {
+            env_timer_after(env, &fetcher->supersede_timer, SUPERSEDE_DELAY_MS);
         }
     }
     fetcher_wake(fetcher);
@@ -720,9 +416,8 @@ void fetcher_leave(struct replica *replica)
 {
     struct fetcher *fetcher = replica->following->fetcher;
     ASSERT(fetcher != NULL && fetcher->member_count > 0);
-    leave_session(fetcher, replica);
+    fetcher_session_remove(replica->following);
     list_remove(&replica->following->node);
-    dequeue(replica->following);
     replica->following->fetcher = NULL;
     fetcher->member_count--;
     if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */

@@ -640,7 +640,7 @@ void follower_advance(struct replica *replica)
         fetcher_mark_changed(replica);
     }
     update_writing(replica);
-    if (!following->in_session && writes_finished(replica)) {
+    if (following->state == FETCH_PAUSED && writes_finished(replica)) {
         /* Resume fetching, because a write that a full disk had blocked may have finished. */
         fetcher_mark_changed(replica);
     }

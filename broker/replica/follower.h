@@ -41,6 +41,18 @@ void follower_probe_end(struct replica *replica);
 /* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
 void follower_back_off(struct replica *replica, const char *reason);
 
+/* How a follower fetches one partition. fetcher_session.c lists the legal transitions and performs
+ * them. Source: etcd's tracker.Progress, which the leader keeps. */
+enum fetch_state {
+    /* The partition is not in the leader's fetch session. */
+    FETCH_PAUSED,
+    /* The leader knows the end of the stored log, and checks it before it sends records once. */
+    FETCH_PROBING,
+    /* A response was discarded. The partition must leave the session to get its offsets again. */
+    FETCH_REJOINING,
+    FETCH_STATES
+};
+
 struct following {
     struct replica *replica;
     struct fetcher *fetcher;
@@ -53,10 +65,7 @@ struct following {
     struct heap_node delay; /* Entry in the fetcher's heap of partitions that are not ready. */
     /* Entry in the fetcher's list of changed or of joining partitions. */
     struct list pending;
-    /* True if the partition is in the leader's fetch session, with the fetch position in
-     * `last_sent`. */
-    bool in_session;
-    bool must_rejoin; /* A response for the partition was discarded. */
+    enum fetch_state state;
     struct {
         int64_t offset;
         int64_t log_start;
