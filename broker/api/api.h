@@ -164,6 +164,10 @@ struct request {
     /* An API_SERIAL handler sets this if it makes changes in later callbacks. The connection is not
      * read until the response, as in Kafka, so the client may close it without losing them. */
     bool must_finish;
+    /* An API_SERIAL handler sets this to let the connection's next request start, if it has the
+     * same API. For any other API it is called, and must make this request and earlier ones respond
+     * soon, in a later turn. */
+    void (*end_wait)(struct request *request);
     struct scheduler_client *client; /* The connection's. The request holds a reference. */
     struct client_ref counted_as;    /* Zeroed until the client has authenticated. */
     enum kafka_error last_error;     /* The last error code in the response, for `counted_as`. */

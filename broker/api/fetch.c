@@ -7,9 +7,14 @@
  * cached, the pass pauses while a worker thread finds it. It never pauses for remote storage: such
  * a partition has no records until its download ends, which triggers another pass.
  *
+ * A follower's pipelined session has several requests at once. Only the oldest makes passes and can
+ * respond, but each pass first applies the offsets of one more request, so that the follower's
+ * acknowledgements do not wait for a response.
+ *
  * Failure modes: a partition error causes an immediate response, unless a consumer fetches a
  * partition that was already unknown. If the client disconnects, the timer and the read are
- * cancelled, and the next request in the fetch session checks the remaining partitions. */
+ * cancelled, and the next request in the fetch session checks the remaining partitions. A
+ * pipelined session ends instead, because responses may have been lost. */
 #include "broker/api/fetch.h"
 
 #include "broker/api/handlers.h"
@@ -39,6 +44,11 @@ struct fetch {
     bool incremental;    /* The response includes only the partitions that changed. */
     struct list touched; /* The partitions checked for this request. */
     int32_t quota_bytes; /* The record bytes that the client's quota allows; may be 0. */
+    int32_t max_wait_ms;
+    struct list queued;    /* Entry in set->queued. */
+    struct list unapplied; /* Entry in set->unapplied. */
+    int64_t sequence;      /* The value of set->last_sequence after this request's arrival. */
+    bool is_session_full;  /* The session could not keep the partitions of a request. */
     /* The state of the current pass over the partitions. */
     struct list todo;   /* Partitions that have not been checked yet. */
     struct list served; /* Partitions that have records or an error to send. */
@@ -82,6 +92,17 @@ bool fetch_reads_committed(const struct request *request)
     return body->isolation_level == 1 && fetch_replica_id(request) < 0;
 }
 
+static void drop_results(struct fetch *fetch, bool has_responded)
+{
+    LIST_DRAIN(part, &fetch->touched, struct fetch_part, touched) {
+        if (!has_responded && fetch_part_changed(part)) {
+            fetch_part_queue(part);
+        }
+        drop_range(part);
+        MEM_FREE_AND_NULL(part->result);
+    }
+}
+
 /* Cleans up after a Fetch request has finished or been cancelled. For fairness, partitions that
  * returned records move to the back of the read order for the fetch session's next request. */
 static void detach(struct fetch *fetch, bool has_responded)
@@ -94,13 +115,7 @@ static void detach(struct fetch *fetch, bool has_responded)
     list_splice(&fetch->todo, &set->due);
     list_splice(&set->due, &fetch->todo);
     list_splice(&set->due, &fetch->served);
-    LIST_DRAIN(part, &fetch->touched, struct fetch_part, touched) {
-        if (!has_responded && fetch_part_changed(part)) {
-            fetch_part_queue(part);
-        }
-        drop_range(part);
-        MEM_FREE_AND_NULL(part->result);
-    }
+    drop_results(fetch, has_responded);
     set->fetch = NULL;
     long_poll_stop(&fetch->poll);
     env_timer_cancel(fetch->poll.request->api->env, &fetch->remote_timer);
@@ -115,6 +130,69 @@ static void release(struct fetch_set *set)
         fetch_set_free(set);
         mem_free(set);
     }
+}
+
+static void begin_pass(struct long_poll *poll);
+static void continue_pass(struct long_poll *poll);
+
+/* Every acknowledgement is a request, so a follower must always be able to send another one. */
+static bool has_too_many_waiting(const struct fetch *fetch)
+{
+    return fetch->set->last_sequence - fetch->sequence >= REPLICA_FETCHES_WAITING_MAX;
+}
+
+/* Makes the request the one that responds next. It has no pass yet. */
+static void attach(struct fetch *fetch)
+{
+    static const struct long_poll_ops ops = {"Fetch", begin_pass, continue_pass};
+    struct request *request = fetch->poll.request;
+    struct fetch_set *set = fetch->set;
+    ASSERT(set->fetch == NULL);
+    set->fetch = fetch;
+    set->window.limit_bytes = MAX(((const struct fetch_request *)request->body)->max_bytes, 1);
+    /* A request without partitions, such as one that closes a session, does not wait. */
+    bool has_partitions = fetch_set_count(set) > 0 || set->is_pipelined;
+    bool has_backlog = fetch_follower_queue_rechecks(request, set);
+    long_poll_init(&fetch->poll, request, &ops,
+                   has_partitions && !has_backlog && fetch->quota_bytes > 0 ? fetch->max_wait_ms
+                                                                            : 0);
+}
+
+static void attach_next(struct fetch_set *set)
+{
+    if (list_empty(&set->queued)) {
+        return;
+    }
+    struct fetch *next = CONTAINER_OF(list_pop(&set->queued), struct fetch, queued);
+    attach(next);
+    if (!list_empty(&set->due) || !list_empty(&set->unapplied) || next->poll.wait_expired ||
+        has_too_many_waiting(next)) {
+        long_poll_wake(&next->poll);
+    }
+}
+
+static void end_waits(struct request *request)
+{
+    struct fetch_set *set = ((struct fetch *)request->state)->set;
+    LIST_FOREACH_ENTRY(fetch, &set->queued, struct fetch, queued) {
+        fetch->max_wait_ms = 0;
+    }
+    long_poll_expire(&set->fetch->poll);
+}
+
+static void cancel_pipelined(struct request *request)
+{
+    struct fetch *fetch = request->state;
+    struct fetch_set *set = fetch->set;
+    list_remove(&fetch->queued);
+    list_remove(&fetch->unapplied);
+    if (set == NULL) {
+        return; /* fetch_abort() has closed the connection with an earlier response. */
+    }
+    if (set->fetch == fetch) {
+        detach(fetch, false);
+    }
+    fetch_session_end(request->api->fetch_sessions, set->session);
 }
 
 static void on_cancel(struct request *request)
@@ -136,12 +214,23 @@ static void respond_error(struct request *request, enum kafka_error error)
     request_respond(request, response);
 }
 
-void fetch_abort(struct fetch *fetch, enum kafka_error error)
+void fetch_abort(struct fetch_set *set, enum kafka_error error)
 {
-    struct request *request = fetch->poll.request;
-    ASSERT(fetch->set->session != NULL);
-    detach(fetch, false);
-    respond_error(request, error);
+    ASSERT(set->session != NULL);
+    struct list aborted;
+    list_init(&aborted);
+    if (set->fetch != NULL) {
+        list_push(&aborted, &set->fetch->queued);
+        detach(set->fetch, false);
+    }
+    list_splice(&aborted, &set->queued);
+    LIST_FOREACH_ENTRY(fetch, &aborted, struct fetch, queued) {
+        list_remove(&fetch->unapplied);
+        fetch->set = NULL;
+    }
+    LIST_DRAIN(fetch, &aborted, struct fetch, queued) {
+        respond_error(fetch->poll.request, error);
+    }
 }
 
 static void respond(struct fetch *fetch)
@@ -152,7 +241,12 @@ static void respond(struct fetch *fetch)
     throttling_charge(request, QUOTA_FETCH, (double)fetch->bytes);
     struct fetch_response *response = fetch_response_build(
         request, set, fetch->incremental ? &fetch->touched : NULL, fetch->urgent);
+    if (set->is_pipelined) {
+        ASSERT(set->applied_sequence >= fetch->sequence);
+        response->later_requests = (int32_t)(set->applied_sequence - fetch->sequence);
+    }
     detach(fetch, true);
+    attach_next(set);
     request_respond(request, response);
     release(set);
 }
@@ -337,7 +431,7 @@ static void apply_read_result(struct fetch *fetch)
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
         part->result->range = (struct api_range){read->file, read->bytes, read->at, read->size,
                                                  log_read_validation(read, fetch->read_started_ms)};
-        part->result->record_count = read->next_offset - part->requested.fetch_offset;
+        part->result->record_count = read->next_offset - part->progress.next_offset;
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL && !fetch->read.is_remote ? read->size : 0;
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
@@ -401,7 +495,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
     struct request *request = fetch->poll.request;
     struct log_read *read = &fetch->read.log;
     *read = (struct log_read){0};
-    read->offset = part->requested.fetch_offset;
+    read->offset = part->progress.next_offset;
     read->limit_offset = part->result->limit_offset;
     int64_t wanted = MIN(part->requested.partition_max_bytes, left);
     read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
@@ -514,6 +608,10 @@ static void continue_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(!fetch->reading);
+    if (fetch->is_session_full) {
+        fetch_session_end(poll->request->api->fetch_sessions, fetch->set->session);
+        return;
+    }
     int checks = 0;
     /* Each slice of a metadata change queues partitions, and a follower's pass must outpace it. */
     int64_t min_checks =
@@ -529,10 +627,17 @@ static void continue_pass(struct long_poll *poll)
         }
         fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
         list_remove(&fetch->current->due);
+        const struct fetch_progress *progress = &fetch->current->progress;
+        if (fetch_progress_is_paused(progress)) {
+            fetch->current = NULL;
+            continue;
+        }
         struct replica *replica = check_partition(fetch, fetch->current);
         int64_t left = remaining_bytes(fetch);
-        if (replica != NULL && fetch->quota_bytes > 0 && (left > 0 || fetch->bytes == 0)) {
-            if (!start_read(fetch, fetch->current, replica, left)) {
+        int64_t room = fetch_progress_room_bytes(progress, &fetch->set->window) - fetch->bytes;
+        if (replica != NULL && fetch->quota_bytes > 0 && room > 0 &&
+            (left > 0 || fetch->bytes == 0)) {
+            if (!start_read(fetch, fetch->current, replica, MIN(left, room))) {
                 /* The read is asynchronous; on_read() continues with the remaining partitions. */
                 return;
             }
@@ -543,10 +648,29 @@ static void continue_pass(struct long_poll *poll)
     end_pass(fetch);
 }
 
+/* Applies the oldest request whose partitions are not in the pipelined session yet. */
+static void apply_next_request(struct fetch *fetch)
+{
+    struct fetch_set *set = fetch->set;
+    const struct fetch *next = CONTAINER_OF(list_pop(&set->unapplied), struct fetch, unapplied);
+    ASSERT(next->sequence == set->applied_sequence + 1);
+    drop_results(fetch, false);
+    set->applied_sequence = next->sequence;
+    fetch->is_session_full = !fetch_session_apply(set->session, next->poll.request);
+    fetch->urgent |= next->max_wait_ms <= 0;
+    if (!list_empty(&set->unapplied)) {
+        long_poll_wake(&fetch->poll);
+    }
+}
+
 static void begin_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
+    fetch->urgent = has_too_many_waiting(fetch);
+    if (!list_empty(&fetch->set->unapplied)) {
+        apply_next_request(fetch);
+    }
     list_splice(&fetch->todo, &fetch->set->due);
     /* A follower applies a response in one turn. */
     fetch->entries_left = fetch->incremental && fetch->set->pulse != NULL
@@ -557,7 +681,6 @@ static void begin_pass(struct long_poll *poll)
     fetch->counted_bytes = 0;
     fetch->unknown = 0;
     fetch->behind = false;
-    fetch->urgent = false;
     fetch->awaits_remote = false;
 }
 
@@ -605,6 +728,30 @@ static bool note_contact(struct request *request)
     return true;
 }
 
+static void start(struct fetch *fetch)
+{
+    struct request *request = fetch->poll.request;
+    struct fetch_set *set = fetch->set;
+    request->cancel = set->is_pipelined ? cancel_pipelined : on_cancel;
+    if (set->is_pipelined && fetch->incremental) {
+        request->end_wait = end_waits;
+        fetch->sequence = ++set->last_sequence;
+        list_push(&set->unapplied, &fetch->unapplied);
+    }
+    if (set->fetch == NULL) {
+        attach(fetch);
+        long_poll_run(&fetch->poll);
+        return;
+    }
+    ASSERT(set->is_pipelined);
+    list_push(&set->queued, &fetch->queued);
+    if (set->fetch->incremental) {
+        long_poll_wake(&set->fetch->poll);
+    } else { /* The client cannot know the session's id before the first response. */
+        fetch_session_end(request->api->fetch_sessions, set->session);
+    }
+}
+
 void api_fetch(struct request *request)
 {
     if (request->context.listener == API_CONTROLLER) {
@@ -629,26 +776,20 @@ void api_fetch(struct request *request)
         return;
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
-    *fetch = (struct fetch){.quota_bytes = throttling_fetch_allowance(request)};
+    *fetch = (struct fetch){.poll.request = request,
+                            .max_wait_ms = body->max_wait_ms,
+                            .quota_bytes = throttling_fetch_allowance(request)};
     fetch->read.requester =
         (struct remote_requester){request->client, request->context.account, request->client};
     fetch->read.needs_aborted = fetch_reads_committed(request);
     fetch->read.done = on_read;
     fetch->incremental = set != NULL && body->session_epoch > 0;
     fetch->set = set != NULL ? set : new_sessionless_set(request);
-    fetch->set->fetch = fetch;
+    list_init(&fetch->queued);
+    list_init(&fetch->unapplied);
     list_init(&fetch->touched);
     list_init(&fetch->todo);
     list_init(&fetch->served);
     request->state = fetch;
-    request->cancel = on_cancel;
-    /* Respond immediately to a request without partitions, such as one that closes a fetch
-     * session. */
-    bool has_partitions = fetch_set_count(fetch->set) > 0;
-    bool has_backlog = fetch_follower_queue_rechecks(request, fetch->set);
-    static const struct long_poll_ops ops = {"Fetch", begin_pass, continue_pass};
-    long_poll_init(&fetch->poll, request, &ops,
-                   has_partitions && !has_backlog && fetch->quota_bytes > 0 ? body->max_wait_ms
-                                                                            : 0);
-    long_poll_run(&fetch->poll);
+    start(fetch);
 }

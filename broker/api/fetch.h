@@ -11,6 +11,7 @@
 #pragma once
 
 #include "broker/api/api.h"
+#include "broker/api/fetch_progress.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
 #include "common/wire/messages/fetch.h"
@@ -24,8 +25,10 @@ struct fetch_result {
     struct fetch_response_partition out;
     /* The records to send, owned here until the response is built. Size 0 means no records. */
     struct api_range range;
-    int64_t record_count; /* The offsets that `range` spans, from the fetch offset on. */
+    int64_t record_count; /* The offsets that `range` spans, from progress.next_offset on. */
     int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
+    int32_t
+        previous_epoch; /* For a pipelined set, the leader epoch of the offset before `range`. */
     struct replica_fetch follower;
 };
 
@@ -39,6 +42,7 @@ struct fetch_part {
     struct list outside_isr; /* Entry in set->outside_isr. */
     int64_t recheck_ms;      /* When that entry is due. */
     struct fetch_request_partition requested;
+    struct fetch_progress progress; /* Stays at the fetch offset unless the set is pipelined. */
     struct replica_watch watch;
     struct replica *replica; /* Valid until `watch` fires or is cancelled. */
     bool changed;            /* The replica has changed since the last check. */
@@ -71,6 +75,13 @@ struct fetch_set {
     struct fetch_session *session; /* NULL for a sessionless request. */
     /* The time of the last fetch in a follower's fetch session; NULL for consumers. */
     struct session_clock *pulse;
+    /* The remaining fields are for a follower's pipelined session (broker/replica/fetcher.c). */
+    bool is_pipelined;
+    struct fetch_window window;
+    struct list queued;       /* The requests that wait behind `fetch`, oldest first. */
+    struct list unapplied;    /* The requests whose partitions are not in the set yet. */
+    int64_t last_sequence;    /* Counts the incremental requests that have arrived. */
+    int64_t applied_sequence; /* Counts those that have been applied. */
 };
 
 void fetch_set_init(struct fetch_set *set, bool by_id);
@@ -102,7 +113,7 @@ void fetch_part_mark_sent(struct fetch_part *part);
 
 /* These two functions validate the fetch of one partition by a consumer or a follower, and fill in
  * its response entry result->out, which must hold its default values. They return true if the
- * caller should read the records in [fetch_offset, limit_offset) from the replica's log. */
+ * caller should read the records in [progress.next_offset, limit_offset) from the log. */
 bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
 /* Queues a slice of the due partitions of set->outside_isr. Returns true if more are due. */
@@ -119,9 +130,9 @@ void fetch_respond_now(struct fetch_part *part);
 void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
 /* Wakes a delayed fetch because one of its partitions has changed. */
 void fetch_wake(struct fetch *fetch);
-/* Completes the fetch with a top-level error and no partitions. The session's next request
- * reports the changes that it had found. */
-void fetch_abort(struct fetch *fetch, enum kafka_error error);
+/* Completes a session's requests, if any, with a top-level error and no partitions. The session's
+ * next request reports the changes that they had found. */
+void fetch_abort(struct fetch_set *set, enum kafka_error error);
 
 /* Returns the response, in the request's arena, and moves the partitions' records into it. For an
  * incremental fetch, `checked` links the partitions that may have changed through `touched`.
@@ -145,8 +156,12 @@ bool fetch_reads_committed(const struct request *request);
 
 /* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
  * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
- * earlier request of the same session is completed without partitions. */
+ * earlier request of the same session is completed without partitions. In a pipelined session it is
+ * not, and the caller must pass an incremental request to fetch_session_apply() later. */
 enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set **set);
+/* Applies an incremental request's partitions, between two passes. Returns false if the session
+ * cannot keep them; the caller must then end it. */
+bool fetch_session_apply(struct fetch_session *session, const struct request *request);
 /* Removes the session from the cache. Its set must not be used afterwards. */
 void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
 void fetch_sessions_count_check(struct fetch_sessions *all);

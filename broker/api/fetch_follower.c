@@ -80,6 +80,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->broker_epoch = version >= 15 ? body->replica_state.replica_epoch : -1;
     fetch->current_leader_epoch = requested->current_leader_epoch;
     fetch->fetch_offset = requested->fetch_offset;
+    fetch->sent_offset = part->progress.next_offset;
     fetch->last_fetched_epoch = requested->last_fetched_epoch;
     fetch->log_start_offset = requested->log_start_offset;
     fetch->clean_offset = requested->clean_offset;
@@ -119,6 +120,9 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     compaction_describe(replica_log(replica), out);
     part->result->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
+    if (more && part->set->is_pipelined) {
+        part->result->previous_epoch = log_epoch_at(replica_log(replica), fetch->sent_offset - 1);
+    }
     schedule_recheck(part);
     bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;
     if (fetch->diverging_epoch >= 0 || (fetch->offsets_changed && followers_serve_consumers)) {

@@ -26,6 +26,8 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
 {
     *set = (struct fetch_set){.by_id = by_id};
     list_init(&set->due);
+    list_init(&set->queued);
+    list_init(&set->unapplied);
     list_init(&set->outside_isr);
 }
 
@@ -82,6 +84,7 @@ static void part_free(struct fetch_part *part)
 {
     ASSERT(list_empty(&part->touched) && part->result == NULL);
     replica_watch_cancel(&part->watch);
+    fetch_progress_reset(&part->progress, &part->set->window, 0);
     list_remove(&part->due);
     list_remove(&part->outside_isr);
     part->set->bytes -= part_bytes(part->key_size);
@@ -116,10 +119,10 @@ int32_t fetch_set_count(const struct fetch_set *set)
     return (int32_t)HASH_COUNT(set->parts);
 }
 
-static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
+/* Begins to read at the fetch offset, and repeats the offsets that the client may have missed. */
+static void reposition(struct fetch_part *part, const struct fetch_request_partition *requested)
 {
-    /* Fetch, unlike other APIs, treats any negative leader epoch as "not provided". */
-    int32_t epoch = requested->current_leader_epoch < 0 ? -1 : requested->current_leader_epoch;
+    int32_t epoch = requested->current_leader_epoch;
     int32_t previous_epoch = part->requested.current_leader_epoch;
     if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
         /* Send the high watermark and log start offset again, because the client may have discarded
@@ -139,18 +142,33 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
         /* An idle follower that has discarded a response would never learn the new offset. */
         part->sent_log_start = requested->log_start_offset;
     }
-    part->requested = *requested;
-    part->requested.current_leader_epoch = epoch;
     part->known_high_watermark = reported || part->sent_high_watermark < 0
                                      ? requested->high_watermark
                                      : part->sent_high_watermark;
+    if (part->set->is_pipelined) {
+        part->sent_high_watermark = -1; /* The follower ignores the responses in flight. */
+    }
+    fetch_progress_reset(&part->progress, &part->set->window, requested->fetch_offset);
+}
+
+static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
+{
+    ASSERT(part->result == NULL);
+    if (part->set->is_pipelined && requested->is_replicating) {
+        fetch_progress_acknowledge(&part->progress, &part->set->window, requested->fetch_offset);
+    } else {
+        reposition(part, requested);
+    }
+    part->requested = *requested;
+    /* Fetch, unlike other APIs, treats any negative leader epoch as "not provided". */
+    part->requested.current_leader_epoch = MAX(requested->current_leader_epoch, -1);
     fetch_part_queue(part);
 }
 
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
 {
     LOCAL_BYTES(buffer);
-    ASSERT(set->fetch == NULL);
+    ASSERT(set->fetch == NULL || set->is_pipelined);
     FOR_EACH_ITEM(topic, body->topics) {
         FOR_EACH_ITEM(requested, topic->partitions) {
             const uint8_t *key =
@@ -182,7 +200,7 @@ void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
                       struct replica_manager *replicas)
 {
     LOCAL_BYTES(buffer);
-    ASSERT(set->fetch == NULL);
+    ASSERT(set->fetch == NULL || set->is_pipelined);
     FOR_EACH_ITEM(topic, body->forgotten_topics_data) {
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             const uint8_t *key =
@@ -234,8 +252,28 @@ bool fetch_part_changed(const struct fetch_part *part)
            out->lowest_in_sync_clean_offset != part->sent_lowest_in_sync_clean;
 }
 
+static void advance_progress(struct fetch_part *part)
+{
+    struct fetch_result *result = part->result;
+    struct fetch_progress *progress = &part->progress;
+    if (result->out.error_code != KAFKA_NONE || result->out.diverging_epoch.epoch >= 0) {
+        fetch_progress_reject(progress);
+    } else if (result->range.size > 0) {
+        result->out.start_offset = progress->next_offset;
+        result->out.previous_epoch = result->previous_epoch;
+        fetch_progress_send(progress, &part->set->window,
+                            progress->next_offset + result->record_count, result->range.size);
+        if (progress->next_offset >= result->limit_offset && !part->changed) {
+            list_remove(&part->due); /* The next append or acknowledgement queues it again. */
+        }
+    }
+}
+
 void fetch_part_mark_sent(struct fetch_part *part)
 {
+    if (part->set->is_pipelined) {
+        advance_progress(part);
+    }
     bool error = part->result->out.error_code != KAFKA_NONE;
     part->sent_high_watermark = error ? -1 : part->result->out.high_watermark;
     part->sent_log_start = error ? -1 : part->result->out.log_start_offset;

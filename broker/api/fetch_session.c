@@ -113,9 +113,7 @@ struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
 
 void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session)
 {
-    if (session->set.fetch != NULL) {
-        fetch_abort(session->set.fetch, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    }
+    fetch_abort(&session->set, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     if (--session->owner->count == 0) {
         HASH_DEL(cache->owners, session->owner);
         mem_free(session->owner);
@@ -413,6 +411,7 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     fetch_set_init(&session->set, by_id);
     session->set.session = session;
     session->set.pulse = candidate.privileged ? session_clock_new() : NULL;
+    session->set.is_pipelined = candidate.privileged && body->is_pipelined;
     list_init(&session->used);
     HASH_ADD_INT(cache->by_id, id, session);
     add_to_owner(cache, session, account);
@@ -424,10 +423,9 @@ static struct fetch_set *create_session(struct fetch_sessions *cache, const stru
     return &session->set;
 }
 
-/* Applies the request's changes. Returns false if the session cannot keep the new partitions. */
-static bool update_session(const struct fetch_sessions *cache, struct fetch_session *session,
-                           const struct request *request)
+bool fetch_session_apply(struct fetch_session *session, const struct request *request)
 {
+    struct fetch_sessions *cache = request->api->fetch_sessions;
     const struct fetch_request *body = request->body;
     if (!has_valid_names(body)) {
         return false;
@@ -438,7 +436,11 @@ static bool update_session(const struct fetch_sessions *cache, struct fetch_sess
     }
     fetch_set_forget(&session->set, body, request->api->replicas);
     int64_t growth = session_bytes(session->set.bytes) - session->charge.bytes;
-    return growth <= 0 || has_memory(cache, session->owner->account, growth);
+    if (growth > 0 && !has_memory(cache, session->owner->account, growth)) {
+        return false;
+    }
+    touch(cache, session);
+    return true;
 }
 
 static enum kafka_error continue_session(struct fetch_sessions *cache,
@@ -449,18 +451,22 @@ static enum kafka_error continue_session(struct fetch_sessions *cache,
     if (session == NULL) {
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
-    if (session->epoch != body->session_epoch) {
+    if (session->epoch != body->session_epoch ||
+        (session->set.is_pipelined && (!body->is_pipelined || fetch_replica_id(request) < 0))) {
         return KAFKA_INVALID_FETCH_SESSION_EPOCH;
     }
     if (session->set.by_id != (request->header.api_version >= 13)) {
         return KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
     }
-    if (session->set.fetch != NULL) {
-        /* Followers supersede their delayed requests on purpose (broker/replica/fetcher.c). */
-        fetch_abort(session->set.fetch,
-                    session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
+    session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
+    if (session->set.is_pipelined) {
+        *set = &session->set;
+        return KAFKA_NONE;
     }
-    if (!update_session(cache, session, request)) {
+    /* Followers supersede their delayed requests on purpose (broker/replica/fetcher.c). */
+    fetch_abort(&session->set,
+                session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
+    if (!fetch_session_apply(session, request)) {
         fetch_session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -473,8 +479,6 @@ static enum kafka_error continue_session(struct fetch_sessions *cache,
         session->acl_version = acl_version;
         fetch_set_recheck_all(&session->set);
     }
-    touch(cache, session);
-    session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     *set = &session->set;
     return KAFKA_NONE;
 }
@@ -492,9 +496,7 @@ enum kafka_error fetch_session_resolve(struct request *request, struct fetch_set
     }
     struct fetch_session *old = find_own(cache, request);
     if (old != NULL) {
-        if (old->set.fetch != NULL) {
-            fetch_abort(old->set.fetch, KAFKA_NONE); /* Closing a session is not an error. */
-        }
+        fetch_abort(&old->set, KAFKA_NONE); /* Closing a session is not an error. */
         fetch_session_end(cache, old);
     }
     if (body->session_epoch == EPOCH_FULL) {

@@ -4,7 +4,7 @@
 
 #define PART_SIZE_SETTING "rsm.config.storage.s3.multipart.upload.part.size"
 
-enum { KIB = 1 << 10, MIB = 1 << 20, POOL_THREADS_MAX = 128 };
+enum { KIB = 1 << 10, MIB = 1 << 20, POOL_THREADS_MAX = 128, REPLICA_FETCHERS_MAX = 16 };
 static const int64_t PLAN_MAX_BYTES = INT64_C(1) << 50; /* Keeps sums from overflowing. */
 
 enum {
@@ -46,8 +46,8 @@ static const struct planned_spec {
                              .setting = "log.batch.cache.bytes"},
     [PLANNED_COMPACTION_MAP] = {"compaction maps", ON_BROKER | PER_LOG_DIR | IS_CEILING, 8, 1, MIB,
                                 .setting = "log.cleaner.dedupe.buffer.size"},
-    /* This assumes four full responses at a time. */
-    [PLANNED_REPLICA_FETCH] = {"replica fetches", ON_BROKER | AT_START | IS_CEILING, 6, 4, MIB,
+    /* The value is one fetcher's window. This assumes that those of four leaders are full. */
+    [PLANNED_REPLICA_FETCH] = {"replica fetches", ON_BROKER | IS_CEILING, 6, 4, MIB,
                                .setting = "replica.fetch.response.max.bytes"},
     [PLANNED_SHARE_READ_AHEAD] = {"share read-ahead", ON_BROKER, 2, 1, MIB, .max = 32 * MIB},
     [PLANNED_GROUP_LOAD] = {"loading groups", LOAD_BUFFER, 2, 1, 4 * KIB, 0,
@@ -89,6 +89,11 @@ struct memory_plan {
 
 enum plan_mode { STATIC_SETTINGS, DYNAMIC_AS_GIVEN, DYNAMIC_AS_CEILINGS };
 
+int32_t memory_plan_replica_fetchers(const struct broker_settings *bs)
+{
+    return MIN(settings_int(bs->values, "num.replica.fetchers"), REPLICA_FETCHERS_MAX);
+}
+
 static int64_t planned_unit_bytes(const struct broker_settings *bs, enum planned_item item)
 {
     const struct planned_spec *spec = &PLANNED_SPECS[item];
@@ -106,6 +111,7 @@ static int64_t planned_unit_bytes(const struct broker_settings *bs, enum planned
     if ((spec->flags & IS_COUNT) && settings_bool(values, "rsm.config.encryption.enabled")) {
         bytes += settings_int(values, "rsm.config.chunk.size");
     }
+    bytes *= item == PLANNED_REPLICA_FETCH ? memory_plan_replica_fetchers(bs) : 1;
     bytes *= spec->flags & PER_LOG_DIR ? (int64_t)bs->log_dirs.count : 1;
     return bytes * (spec->count_setting != NULL ? settings_int(values, spec->count_setting) : 1);
 }
@@ -144,6 +150,8 @@ static struct planned_range planned_range_of(const struct broker_settings *bs,
         range.max = limit < INT64_MAX ? MAX(limit / 4, MIN(limit / 2, usual)) : usual;
     } else if (item == PLANNED_INDEX_CACHE) { /* Kafka's default is meant for a cache on disk. */
         range.max = MIN(range.max, plan->items[PLANNED_READER_CACHE].max / 4);
+    } else if (item == PLANNED_REPLICA_FETCH) { /* More fetchers never prevent a start. */
+        range.min /= memory_plan_replica_fetchers(bs);
     } else if (item == PLANNED_LARGEST_REQUEST) {
         range.min = MAX(limit / 4, settings_long(bs->values, "message.max.bytes") + MIB);
     } else if (spec->flags & IS_COUNT) {

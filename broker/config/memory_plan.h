@@ -42,6 +42,8 @@ int64_t memory_plan_value(const struct broker_settings *bs, enum planned_item it
 /* Returns the size to which a produced batch may decompress. A zstd window, a snappy block, a key
  * and a recompressed batch can each need that much memory. */
 size_t memory_plan_decompressed_batch_bytes(const struct broker_settings *bs);
+/* Returns the number of fetchers for each leader: num.replica.fetchers, but at most 16. */
+int32_t memory_plan_replica_fetchers(const struct broker_settings *bs);
 /* Returns the item that a setting sizes, or PLANNED_ITEMS. */
 enum planned_item memory_plan_find(const char *setting);
 /* Returns the bytes by which the smallest plan for the current settings exceeds the limit, or 0 if

@@ -157,9 +157,9 @@ const struct setting_def table_cluster[] = {
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The id of this node, which must be unique among all brokers and controllers of the "
            "cluster."),
-    NUMBER("num.replica.fetchers", INT, "1", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "The number of fetcher threads that this broker uses to replicate from each leader "
-           "broker."),
+    NUMBER("num.replica.fetchers", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
+           "The number of connections over which this broker divides the partitions that it "
+           "replicates from one leader. At most 16 are used."),
     CHOICE("process.roles", LIST, "broker,controller", "broker|controller", IMPLEMENTED, 0,
            "The roles of this node: broker, controller or both."),
     NUMBER("replica.alter.log.dirs.io.max.bytes.per.second", LONG, "9223372036854775807", 0,
@@ -177,13 +177,17 @@ const struct setting_def table_cluster[] = {
     NUMBER(
         "replica.fetch.max.bytes", INT, "1048576", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
         "The maximum number of bytes per partition that a follower requests in one Fetch request."),
+    NUMBER("replica.fetch.max.in.flight", INT, "16", 1, 32, "", IMPLEMENTED, OURS | UNLISTED,
+           "The number of Fetch requests that a busy follower keeps in flight on each connection "
+           "to a Barnabas leader. With 1, it waits for each response and its sync, as it does for "
+           "an Apache Kafka leader."),
     NUMBER("replica.fetch.min.bytes", INT, "1", 0, 0, "bytes", IMPLEMENTED, 0,
            "The minimum number of bytes that a leader waits for before it responds to a follower's "
            "Fetch request."),
     NUMBER("replica.fetch.response.max.bytes", INT, "10485760", 0, INT32_MAX, "bytes", IMPLEMENTED,
            0,
-           "The maximum number of bytes, across all partitions, that a follower requests in one "
-           "Fetch request."),
+           "The maximum number of bytes, across all partitions, that a leader sends on one "
+           "connection before the follower has stored them."),
     NUMBER(
         "replica.fetch.wait.max.ms", INT, "500", 0, 0, "ms", IMPLEMENTED, 0,
         "The maximum time that a leader delays a follower's Fetch request while waiting for data."),

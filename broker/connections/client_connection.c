@@ -145,7 +145,19 @@ static bool may_start(const struct conn *conn, const struct request *request)
         return false;
     }
     /* The previous request passed this test too, so it stands for all of the earlier ones. */
-    return row->order == API_INDEPENDENT || (row->order == API_PIPELINED && previous->row == row);
+    bool is_pipelined = row->order == API_PIPELINED || previous->end_wait != NULL;
+    return row->order == API_INDEPENDENT || (is_pipelined && previous->row == row);
+}
+
+/* A follower's acknowledgements would otherwise wait behind its SASL re-authentication. */
+static void end_earlier_waits(const struct conn *conn, const struct request *request)
+{
+    struct request *previous =
+        LIST_ENTRY_OR_NULL(request->node.prev, &conn->requests, struct request, node);
+    if (previous != NULL && previous->end_wait != NULL && !previous->completed &&
+        !may_start(conn, request)) {
+        previous->end_wait(previous);
+    }
 }
 
 static const char *api_name_of(const struct request *request)
@@ -487,6 +499,7 @@ static void start_request(struct conn *conn, struct request *request, bool has_t
         decode_and_dispatch(conn, request);
     } else {
         conn->deferred = request;
+        end_earlier_waits(conn, request);
     }
     if (!list_empty(&conn->requests)) {
         request_memory_on_delay(conn);

@@ -69,9 +69,18 @@ void replication_set_defaults(struct replication_settings *settings)
     set_default(&settings->fetch_wait_max_ms, 500);
     set_default(&settings->fetch_slice_items, 500);
     set_default(&settings->slice_items, 500);
+    set_default(&settings->fetcher_count, 1);
+    set_default(&settings->fetches_in_flight_max, 16);
     set_default(&settings->fetch_min_bytes, 1);
     set_default(&settings->fetch_max_bytes, 1 << 20);
     set_default(&settings->fetch_response_max_bytes, 10 << 20);
     set_default(&settings->fetch_backoff_ms, 1000);
     set_default(&settings->socket_timeout_ms, 30000);
+}
+
+void replicas_set_fetchers(struct replica_manager *manager, int32_t count, int32_t window_bytes)
+{
+    ASSERT(count > 0 && window_bytes > 0);
+    manager->config.replication.fetcher_count = count;
+    manager->config.replication.fetch_response_max_bytes = window_bytes;
 }

@@ -1,14 +1,16 @@
-/* Replica fetchers. Each has its own connection and fetch session (KIP-227), and at most one Fetch
- * in flight. There are up to three per leader: for topics with flush.messages=1, for other topics,
- * and for partitions that are far behind. Thus fsyncs and bulk catch-up do not delay unrelated
- * producers.
+/* Replica fetchers. Each has its own connection and fetch session (KIP-227). There are three kinds:
+ * for topics with flush.messages=1, for other topics, and for partitions that are far behind. Thus
+ * fsyncs and bulk catch-up do not delay unrelated producers. Each leader gets up to
+ * num.replica.fetchers of each kind. A fetch offset always covers only stored records.
  *
- * Happy path: once the previous response is written (and fsynced, if required), the fetcher sends
- * the partitions whose offsets changed. A fetch offset therefore covers only stored records, and
- * records produced during an fsync form the next round (group commit). Each request adds at most
- * replicas_fetch_slice() partitions to the session, and idle partitions cost nothing.
+ * Happy path: the first request asks for a pipelined session, and a Barnabas leader agrees. The
+ * fetcher then sends a request whenever it has stored more records, and keeps others waiting at the
+ * leader, which answers one whenever it has new records. The number of requests grows with each
+ * response that has records and shrinks with each empty one, so an idle fetcher has one. The leader
+ * sends at most a request's max_bytes beyond what is stored (broker/api/fetch_progress.h).
  *
- * If a partition becomes ready while the leader is delaying a fetch, the session's next request
+ * Any other leader gets one request at a time, after the previous response is stored. If a
+ * partition becomes ready while that leader is delaying a fetch, the session's next request
  * supersedes that fetch on a new connection. Every leader, including Apache Kafka, advances the
  * session epoch when a request arrives, so the session continues. Fetches then wait only briefly
  * for as long as more partitions arrive.
@@ -20,9 +22,7 @@
  *   connection. Its replacement gets twice as long, in case the leader's disk is slow.
  * - If the leader creates no session, or has no room to extend it, a full fetch lists all
  *   partitions. A new partition cancels such a fetch.
- * - A failing partition leaves the session until its backoff ends.
- * - A partition whose write takes more than a second leaves the session until it has finished.
- * - Response data is ignored for partitions that left or rejoined after the request was sent. */
+ * - A partition whose writes stall for a second leaves the session until they have finished. */
 #include "broker/replica/fetcher.h"
 
 #include "broker/metrics/counters.h"
@@ -43,6 +43,13 @@ enum { FORGOTTEN_SLICES_MAX = 8 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
 enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6, CHECKS_PER_MS = 50 };
+/* A request that reports nothing follows the previous one after this time. The pause spreads the
+ * requests over a round trip, and lets a nearby leader collect records for larger responses. */
+enum { REQUEST_INTERVAL_MS = 2 };
+/* One request is for the next high watermark, and one for the next records. */
+enum { UNPACED_CALLS = 2 };
+/* A fetcher with this many requests in flight is sure to get a response without a long wait. */
+enum { CALLS_MAX = REPLICA_FETCHES_WAITING_MAX + 8 };
 
 int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures)
 {
@@ -76,15 +83,43 @@ static void back_off(struct fetcher *fetcher, const char *reason)
             (long long)wait_ms);
 }
 
+static struct fetch_call *oldest_call(const struct fetcher *fetcher)
+{
+    return LIST_ENTRY_OR_NULL(fetcher->calls.next, &fetcher->calls, struct fetch_call, node);
+}
+
+static void call_free(struct fetch_call *call)
+{
+    if (call != NULL) {
+        rpc_cancel(&call->rpc);
+        arena_free(&call->arena);
+        mem_free(call);
+    }
+}
+
+/* Also ends the session, because the leader may or may not have seen the cancelled requests. */
+static void cancel_fetch(struct fetcher *fetcher)
+{
+    LIST_DRAIN(call, &fetcher->calls, struct fetch_call, node) {
+        call_free(call);
+    }
+    RELEASE_AND_NULL(call_free, fetcher->superseded);
+    fetcher->call_count = 0;
+    fetcher->wanted_call_count = 1;
+    fetcher->session_epoch = 0;
+    fetcher->is_pipelined = false;
+    env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
+}
+
 /* Handles a top-level Fetch error (Kafka's FetchSessionHandler.handleResponse). */
 static void handle_request_error(struct fetcher *fetcher, enum kafka_error error)
 {
     bool full = fetcher->session_epoch == 0;
     bool unknown = error == KAFKA_FETCH_SESSION_ID_NOT_FOUND;
-    fetcher->session_epoch = 0;
+    cancel_fetch(fetcher);
     if (unknown) {
         fetcher->session_id = 0;
-        fetcher->lists_all = fetcher->has_grown;
+        fetcher->lists_all = fetcher->growth_sequence > fetcher->applied_sequence;
     }
     if (full || (!unknown && error != KAFKA_INVALID_FETCH_SESSION_EPOCH)) {
         back_off(fetcher, kafka_error_name(error));
@@ -104,18 +139,9 @@ static void update_session(struct fetcher *fetcher, int32_t session_id)
     fetcher->session_id = session_id;
 }
 
-/* Also ends the session, because the leader may or may not have seen the cancelled request. */
-static void cancel_fetch(struct fetcher *fetcher)
+static void handle_superseded(const struct fetch_call *call, const struct client_result *result)
 {
-    fetcher->sent = false;
-    fetcher->session_epoch = 0;
-    rpc_cancel(&fetcher->current->rpc);
-    rpc_cancel(&fetcher->superseded->rpc);
-    env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
-}
-
-static void handle_superseded(struct fetcher *fetcher, const struct client_result *result)
-{
+    struct fetcher *fetcher = call->fetcher;
     const struct fetch_response *response = result->response;
     if (result->error != ERR_NONE) {
         cancel_fetch(fetcher); /* The lost response may have had offsets of any partition. */
@@ -123,29 +149,50 @@ static void handle_superseded(struct fetcher *fetcher, const struct client_resul
         /* Barnabas 0.9.0 forgets the changes that it had collected for the failed request. */
         fetcher_session_requeue(fetcher, true);
     } else {
-        fetcher_session_apply(fetcher->superseded, result);
+        (void)fetcher_session_apply(call, result);
     }
 }
 
-static void on_response(struct rpc_call *call, const struct client_result *result)
+static void handle_success(const struct fetch_call *call, const struct client_result *result)
 {
-    struct fetcher *fetcher = CONTAINER_OF(call, struct fetch_call, rpc)->fetcher;
+    struct fetcher *fetcher = call->fetcher;
     const struct fetch_response *response = result->response;
-    fetcher_wake(fetcher);
-    if (call->is_superseded) {
-        handle_superseded(fetcher, result);
+    int32_t calls_max = fetcher->manager->config.replication.fetches_in_flight_max;
+    if (!fetcher->is_pipelined) {
+        fetcher->is_pipelined = fetcher->session_epoch == 0 && response->session_id != 0 &&
+                                response->later_requests == 0 && calls_max > 1;
+        update_session(fetcher, response->session_id);
+    } else if (response->later_requests < 0 || response->later_requests > fetcher->call_count) {
+        cancel_fetch(fetcher);
+        back_off(fetcher, "the response does not belong to the pipelined session");
         return;
     }
-    ASSERT(fetcher->sent);
-    fetcher->sent = false;
+    fetcher->applied_sequence =
+        call->sequence + (fetcher->is_pipelined ? response->later_requests : 0);
+    if (fetcher_session_apply(call, result)) {
+        fetcher->wanted_call_count = MIN(fetcher->wanted_call_count + 1, calls_max);
+    } else if (response->responses.count == 0) {
+        fetcher->wanted_call_count = MAX(fetcher->wanted_call_count - 1, 1);
+    }
+}
+
+static void handle_response(const struct fetch_call *call, const struct client_result *result)
+{
+    struct fetcher *fetcher = call->fetcher;
+    const struct fetch_response *response = result->response;
     env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
     if (result->error != ERR_NONE) {
-        fetcher->session_epoch = 0;
+        cancel_fetch(fetcher);
         back_off(fetcher, result->error_message);
         return;
     }
+    if (fetcher->call_count != fetcher->sent_sequence - call->sequence) {
+        cancel_fetch(fetcher);
+        back_off(fetcher, "the responses have arrived out of order");
+        return;
+    }
     fetcher->responded_ms = env_now_ms(fetcher->manager->env);
-    if (fetcher->overdue_doublings > 0 && fetcher->responded_ms < fetcher->due_ms + OVERDUE_MS) {
+    if (fetcher->overdue_doublings > 0 && fetcher->responded_ms < call->due_ms + OVERDUE_MS) {
         fetcher->overdue_doublings--;
     }
     if (response->error_code != KAFKA_NONE) {
@@ -158,8 +205,23 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                  fetcher->failures);
     }
     fetcher->failures = 0;
-    update_session(fetcher, response->session_id);
-    fetcher_session_apply(fetcher->current, result);
+    handle_success(call, result);
+}
+
+static void on_response(struct rpc_call *rpc, const struct client_result *result)
+{
+    struct fetch_call *call = CONTAINER_OF(rpc, struct fetch_call, rpc);
+    struct fetcher *fetcher = call->fetcher;
+    fetcher_wake(fetcher);
+    if (call == fetcher->superseded) {
+        fetcher->superseded = NULL;
+        handle_superseded(call, result);
+    } else {
+        list_remove(&call->node);
+        fetcher->call_count--;
+        handle_response(call, result);
+    }
+    call_free(call);
 }
 
 /* Prepares a full fetch, which also closes the leader's previous session. */
@@ -174,35 +236,28 @@ static void begin_session(struct fetcher *fetcher)
 static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 {
     int64_t wait = fetcher->manager->config.replication.fetch_wait_max_ms;
+    if (fetcher->is_pipelined) { /* Only the next slice of partitions needs a response first. */
+        return fetcher->slice_sequence == fetcher->sent_sequence ? 0 : (int32_t)wait;
+    }
     /* A fetch can be superseded only once the session's ID is known, and only one at a time. */
     bool is_short = (fetcher->session_epoch == 0 && !fetcher->lists_all) ||
-                    rpc_is_pending(&fetcher->superseded->rpc) ||
+                    fetcher->superseded != NULL ||
                     env_now_ms(fetcher->manager->env) < fetcher->short_wait_until_ms;
     wait = is_short && wait > SHORT_WAIT_MS ? SHORT_WAIT_MS : wait;
     int64_t until = wake_ms == INT64_MAX ? wait : wake_ms - env_now_ms(fetcher->manager->env);
     return (int32_t)(until < wait ? until : wait);
 }
 
-static void send_fetch(struct fetcher *fetcher)
+/* Sends the partitions that fetcher_session_review() has selected. */
+static void send_fetch(struct fetcher *fetcher, int64_t wake_ms)
 {
     struct replica_manager *manager = fetcher->manager;
-    arena_free(&fetcher->current->arena);
-    struct fetch_request *request = arena_alloc(&fetcher->current->arena, sizeof *request);
+    ASSERT(fetcher->call_count < (fetcher->is_pipelined ? CALLS_MAX : 1));
+    struct fetch_call *call =
+        MEM_NEW(struct fetch_call, .fetcher = fetcher, .sequence = ++fetcher->sent_sequence);
+    struct fetch_request *request = arena_alloc(&call->arena, sizeof *request);
     wire_defaults(&wire_fetch_request, request);
-    int64_t forgotten = (int64_t)(fetcher->forgotten.size / sizeof(struct replica_key));
-    if (fetcher->session_epoch == 0 ||
-        forgotten > FORGOTTEN_SLICES_MAX * replicas_fetch_slice(manager)) {
-        begin_session(fetcher);
-    }
-    int64_t wake_ms = fetcher_session_review(fetcher);
-    fetcher_session_fill(fetcher->current, request, &wake_ms);
-    if (fetcher->session_count == 0) { /* No partition is ready, so abandon the session. */
-        fetcher->session_epoch = 0;
-        if (wake_ms != INT64_MAX) {
-            env_timer_set(manager->env, &fetcher->timer, wake_ms);
-        }
-        return;
-    }
+    fetcher_session_fill(call, request, &wake_ms);
     request->replica_state.replica_id = manager->config.broker_id;
     request->replica_state.replica_epoch = replicas_broker_epoch(manager);
     request->session_id = fetcher->session_id;
@@ -210,24 +265,33 @@ static void send_fetch(struct fetcher *fetcher)
     request->max_wait_ms = max_wait_ms(fetcher, wake_ms);
     request->min_bytes = manager->config.replication.fetch_min_bytes;
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
-    fetcher->sent = true;
+    request->is_pipelined =
+        fetcher->is_pipelined ||
+        (fetcher->session_epoch == 0 && manager->config.replication.fetches_in_flight_max > 1);
+    if (fetcher->is_pipelined) {
+        update_session(fetcher, fetcher->session_id);
+    }
+    list_push(&fetcher->calls, &call->node);
+    fetcher->call_count++;
+    fetcher->sent_ms = env_now_ms(manager->env);
     fetcher->is_long_poll = request->max_wait_ms > SHORT_WAIT_MS;
-    fetcher->due_ms = env_now_ms(manager->env) + request->max_wait_ms;
-    fetcher->current->rpc = (struct rpc_call){.broker_id = fetcher->source,
-                                              .channel = fetcher->channel,
-                                              .api_key = WIRE_FETCH,
-                                              .min_version = FETCH_MIN_VERSION,
-                                              .max_version = FETCH_MAX_VERSION,
-                                              .request = request,
-                                              .done = on_response};
-    replicas_send(manager, &fetcher->current->rpc);
+    call->due_ms = fetcher->sent_ms + request->max_wait_ms;
+    call->rpc = (struct rpc_call){.broker_id = fetcher->source,
+                                  .channel = fetcher->channel,
+                                  .connection_index = fetcher->index,
+                                  .api_key = WIRE_FETCH,
+                                  .min_version = FETCH_MIN_VERSION,
+                                  .max_version = FETCH_MAX_VERSION,
+                                  .request = request,
+                                  .done = on_response};
+    replicas_send(manager, &call->rpc);
 }
 
 static void on_supersede_timer(struct env_timer *timer)
 {
     struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, supersede_timer);
-    struct fetch_call *call = fetcher->current;
-    ASSERT(fetcher->sent && !rpc_is_pending(&fetcher->superseded->rpc));
+    struct fetch_call *call = oldest_call(fetcher);
+    ASSERT(call != NULL && !fetcher->is_pipelined && fetcher->superseded == NULL);
     if (rpc_progress_ms(&call->rpc) != INT64_MIN) {
         return; /* The response is arriving. */
     }
@@ -235,17 +299,30 @@ static void on_supersede_timer(struct env_timer *timer)
         cancel_fetch(fetcher);
     } else {
         call->rpc.is_superseded = true;
-        fetcher->current = fetcher->superseded;
         fetcher->superseded = call;
-        fetcher->sent = false;
+        list_remove(&call->node);
+        fetcher->call_count--;
         update_session(fetcher, fetcher->session_id);
     }
     fetcher_wake(fetcher);
 }
 
+static int64_t progress_ms(const struct fetcher *fetcher)
+{
+    const struct fetch_call *call = oldest_call(fetcher);
+    return call != NULL ? rpc_progress_ms(&call->rpc) : INT64_MIN;
+}
+
+/* Returns when the next response should begin, or INT64_MAX if none is expected. */
+static int64_t response_due_ms(const struct fetcher *fetcher)
+{
+    const struct fetch_call *call = oldest_call(fetcher);
+    return call != NULL ? MAX(call->due_ms, fetcher->responded_ms) : INT64_MAX;
+}
+
 static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
 {
-    if (!fetcher->sent || fetcher->manager->config.replication.is_socket_timeout_fixed) {
+    if (fetcher->manager->config.replication.is_socket_timeout_fixed) {
         return false;
     }
     int32_t doublings = fetcher->overdue_doublings +
@@ -253,7 +330,7 @@ static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
     /* After a failover, the leader may have to check every partition of the session. */
     int64_t since_ms =
         at_ms - ((int64_t)OVERDUE_MS << doublings) - fetcher->session_count / CHECKS_PER_MS;
-    return fetcher->due_ms <= since_ms && rpc_progress_ms(&fetcher->current->rpc) <= since_ms;
+    return response_due_ms(fetcher) <= since_ms && progress_ms(fetcher) <= since_ms;
 }
 
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
@@ -264,9 +341,7 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
             continue;
         }
         activity.responded_ms = MAX(activity.responded_ms, fetcher->responded_ms);
-        if (rpc_progress_ms(&fetcher->current->rpc) > activity.progress_ms) {
-            activity.progress_ms = rpc_progress_ms(&fetcher->current->rpc);
-        }
+        activity.progress_ms = MAX(activity.progress_ms, progress_ms(fetcher));
         activity.is_overdue = activity.is_overdue || is_overdue(fetcher, env_now_ms(manager->env));
     }
     return activity;
@@ -282,7 +357,7 @@ void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, i
                  "fetch from broker %d is %lld ms overdue, although that broker responds on "
                  "another connection; reconnecting. If this recurs, check its disks and any "
                  "firewall or NAT between the brokers",
-                 source, (long long)(env_now_ms(manager->env) - fetcher->due_ms));
+                 source, (long long)(env_now_ms(manager->env) - response_due_ms(fetcher)));
         counters_add(manager->env->counters, COUNTER_OVERDUE_FETCHES, 1);
         fetcher->overdue_doublings += fetcher->overdue_doublings < OVERDUE_DOUBLINGS_MAX;
         cancel_fetch(fetcher);
@@ -291,35 +366,92 @@ void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, i
 }
 
 /* One partition's write can take long while the disk is healthy, for example if it has to wait for
- * a truncation that rebuilds producer state. */
-static void await_writes(struct fetcher *fetcher)
+ * a truncation that rebuilds producer state. Returns when the next write is overdue. */
+static int64_t expire_writes(struct fetcher *fetcher, int64_t now_ms)
 {
-    if (env_now_ms(fetcher->manager->env) < fetcher->writes_due_ms) {
-        env_timer_set(fetcher->manager->env, &fetcher->timer, fetcher->writes_due_ms);
-        return;
+    LIST_FOREACH_ENTRY(following, &fetcher->writing, struct following, writing) {
+        if (now_ms < following->stored_ms + WRITE_WAIT_MS) {
+            return following->stored_ms + WRITE_WAIT_MS;
+        }
+        follower_stop_awaiting_write(following->replica);
     }
-    LIST_FOREACH(node, &fetcher->members) {
-        follower_stop_awaiting_write(CONTAINER_OF(node, struct following, node)->replica);
+    return INT64_MAX;
+}
+
+static bool has_too_many_forgotten(const struct fetcher *fetcher)
+{
+    int64_t count = (int64_t)(fetcher->forgotten.size / sizeof(struct replica_key));
+    return count > FORGOTTEN_SLICES_MAX * replicas_fetch_slice(fetcher->manager);
+}
+
+/* Returns when a pipelined session needs another request, even if it has nothing to report. */
+static int64_t next_request_ms(const struct fetcher *fetcher)
+{
+    if (fetcher->session_count == 0 || fetcher->call_count > fetcher->wanted_call_count) {
+        return INT64_MAX;
     }
+    if (fetcher->call_count == fetcher->wanted_call_count) {
+        /* This request reaches the leader just as the last one expires. */
+        return fetcher->sent_ms + fetcher->manager->config.replication.fetch_wait_max_ms;
+    }
+    bool is_paced = fetcher->call_count >= UNPACED_CALLS || !list_empty(&fetcher->writing);
+    return fetcher->sent_ms + (is_paced ? REQUEST_INTERVAL_MS : 0);
+}
+
+/* These two functions send a request if one is due. They return when to call them again, or
+ * INT64_MAX if only an event can change anything. */
+static int64_t advance_pipelined(struct fetcher *fetcher, int64_t now_ms)
+{
+    if (fetcher->call_count == CALLS_MAX) {
+        return INT64_MAX;
+    }
+    int64_t wake_ms = fetcher_session_review(fetcher);
+    if (!list_empty(&fetcher->pending) || fetcher->forgotten.size > 0 ||
+        next_request_ms(fetcher) <= now_ms) {
+        send_fetch(fetcher, wake_ms);
+    } else if (fetcher->call_count == 0 && fetcher->session_count == 0) {
+        cancel_fetch(fetcher); /* The leader will expire the unused session. */
+    }
+    return MIN(wake_ms, next_request_ms(fetcher));
+}
+
+static int64_t advance_ordinary(struct fetcher *fetcher, int64_t now_ms)
+{
+    if (fetcher->call_count > 0 || fetcher->member_count == 0 || !list_empty(&fetcher->writing)) {
+        return INT64_MAX;
+    }
+    if (fetcher->retry_at_ms > now_ms) {
+        return fetcher->retry_at_ms;
+    }
+    if (fetcher->session_epoch == 0 || has_too_many_forgotten(fetcher)) {
+        begin_session(fetcher);
+    }
+    int64_t wake_ms = fetcher_session_review(fetcher);
+    if (fetcher->session_count == 0 && list_empty(&fetcher->pending)) {
+        fetcher->session_epoch = 0; /* No partition is ready, so abandon the session. */
+        return wake_ms;
+    }
+    send_fetch(fetcher, wake_ms);
+    return INT64_MAX;
 }
 
 static void maybe_send_fetch(struct env_post *post)
 {
     struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, send_post);
     struct env *env = fetcher->manager->env;
-    if (fetcher->sent || fetcher->member_count == 0) {
-        return;
+    int64_t now_ms = env_now_ms(env);
+    int64_t writes_due_ms = expire_writes(fetcher, now_ms);
+    if (fetcher->is_pipelined && has_too_many_forgotten(fetcher)) {
+        cancel_fetch(fetcher);
     }
-    if (fetcher->writing_count > 0) {
-        await_writes(fetcher);
-        return;
+    int64_t wake_ms = fetcher->is_pipelined ? advance_pipelined(fetcher, now_ms)
+                                            : advance_ordinary(fetcher, now_ms);
+    wake_ms = MIN(wake_ms, writes_due_ms);
+    if (wake_ms == INT64_MAX) {
+        env_timer_cancel(env, &fetcher->timer);
+    } else {
+        env_timer_set(env, &fetcher->timer, wake_ms);
     }
-    env_timer_cancel(env, &fetcher->timer);
-    if (fetcher->retry_at_ms > env_now_ms(env)) {
-        env_timer_set(env, &fetcher->timer, fetcher->retry_at_ms);
-        return;
-    }
-    send_fetch(fetcher);
 }
 
 static void on_timer(struct env_timer *timer)
@@ -333,24 +465,23 @@ void fetcher_mark_changed(struct replica *replica)
     struct fetcher *fetcher = following->fetcher;
     struct env *env = replica->manager->env;
     ASSERT(fetcher != NULL);
-    if (fetcher_session_queue(following) && follower_move_rate(replica) == 0) {
+    if (fetcher_session_queue(following) && !fetcher->is_pipelined &&
+        follower_move_rate(replica) == 0) {
         fetcher->short_wait_until_ms = env_now_ms(env) + SHORT_WAIT_PERIOD_MS;
-        if (fetcher->sent && fetcher->is_long_poll && !env_timer_armed(&fetcher->supersede_timer)) {
+        if (fetcher->call_count > 0 && fetcher->is_long_poll &&
+            !env_timer_armed(&fetcher->supersede_timer)) {
             env_timer_after(env, &fetcher->supersede_timer, SUPERSEDE_DELAY_MS);
         }
     }
     fetcher_wake(fetcher);
 }
 
-void fetcher_count_writing(struct fetcher *fetcher, bool increment)
+void fetcher_set_writing(struct following *following, bool is_writing)
 {
-    if (increment && fetcher->writing_count == 0) {
-        fetcher->writes_due_ms = env_now_ms(fetcher->manager->env) + WRITE_WAIT_MS;
-    }
-    fetcher->writing_count += increment ? 1 : -1;
-    ASSERT(fetcher->writing_count >= 0 && fetcher->writing_count <= fetcher->member_count);
-    if (fetcher->writing_count == 0) {
-        fetcher_wake(fetcher);
+    list_remove(&following->writing);
+    if (is_writing) {
+        following->stored_ms = env_now_ms(following->fetcher->manager->env);
+        list_push(&following->fetcher->writing, &following->writing);
     }
 }
 
@@ -361,22 +492,16 @@ static enum rpc_channel channel_of(const struct replica *replica)
                                       : RPC_CHANNEL_OTHERS;
 }
 
-static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, int32_t source,
-                                              enum rpc_channel channel)
+static struct fetcher *fetcher_new(struct replica_manager *manager, int32_t source,
+                                   enum rpc_channel channel, int32_t index)
 {
-    LIST_FOREACH_ENTRY(fetcher, &manager->fetchers, struct fetcher, node) {
-        if (fetcher->source == source && fetcher->channel == channel) {
-            return fetcher;
-        }
-    }
     struct fetcher *fetcher =
         MEM_NEW(struct fetcher, .manager = manager, .source = source, .channel = channel,
-                .retry_at_ms = INT64_MIN, .responded_ms = INT64_MIN);
+                .index = index, .retry_at_ms = INT64_MIN, .responded_ms = INT64_MIN);
     fetcher->timer.fire = on_timer;
     fetcher->supersede_timer.fire = on_supersede_timer;
-    fetcher->current = &fetcher->calls[0];
-    fetcher->superseded = &fetcher->calls[1];
-    fetcher->current->fetcher = fetcher->superseded->fetcher = fetcher;
+    list_init(&fetcher->calls);
+    list_init(&fetcher->writing);
     list_init(&fetcher->joining);
     list_init(&fetcher->members);
     list_init(&fetcher->pending);
@@ -395,16 +520,32 @@ static void fetcher_free(struct fetcher *fetcher)
     list_remove(&fetcher->node);
     bytes_free(&fetcher->forgotten);
     heap_free(&fetcher->delayed);
-    arena_free(&fetcher->current->arena);
-    arena_free(&fetcher->superseded->arena);
     mem_free(fetcher);
+}
+
+/* Returns the fetcher with the fewest partitions. Kafka hashes the partition instead, which can put
+ * all partitions of a leader on one fetcher. */
+static struct fetcher *choose_fetcher(struct replica_manager *manager, int32_t source,
+                                      enum rpc_channel channel)
+{
+    int32_t limit = manager->config.replication.fetcher_count;
+    int32_t count = 0;
+    struct fetcher *best = NULL;
+    LIST_FOREACH_ENTRY(fetcher, &manager->fetchers, struct fetcher, node) {
+        if (fetcher->source == source && fetcher->channel == channel && fetcher->index < limit) {
+            best = best == NULL || fetcher->member_count < best->member_count ? fetcher : best;
+            count++;
+        }
+    }
+    bool needs_another = best == NULL || (best->member_count > 0 && count < limit);
+    return needs_another ? fetcher_new(manager, source, channel, count) : best;
 }
 
 void fetcher_join(struct replica *replica)
 {
     ASSERT(replica->following->fetcher == NULL);
     struct fetcher *fetcher =
-        find_or_create_fetcher(replica->manager, replica->following->source, channel_of(replica));
+        choose_fetcher(replica->manager, replica->following->source, channel_of(replica));
     replica->following->fetcher = fetcher;
     peer_contact_keep(replica->manager, fetcher->source);
     list_push(fetcher->members.next, &replica->following->node);
@@ -418,25 +559,10 @@ void fetcher_leave(struct replica *replica)
     ASSERT(fetcher != NULL && fetcher->member_count > 0);
     fetcher_session_remove(replica->following);
     list_remove(&replica->following->node);
+    list_remove(&replica->following->writing);
     replica->following->fetcher = NULL;
     fetcher->member_count--;
-    if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */
-        env_post_cancel(fetcher->manager->env, &fetcher->send_post);
-        env_timer_cancel(fetcher->manager->env, &fetcher->timer);
-    }
-}
-
-void fetcher_move(struct replica *replica)
-{
-    bool writing = replica->following->writing;
-    if (writing) {
-        fetcher_count_writing(replica->following->fetcher, false);
-    }
-    fetcher_leave(replica);
-    fetcher_join(replica);
-    if (writing) {
-        fetcher_count_writing(replica->following->fetcher, true);
-    }
+    fetcher_wake(fetcher);
 }
 
 void fetchers_stop(struct replica_manager *manager)

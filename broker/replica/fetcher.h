@@ -4,19 +4,19 @@
 #include "common/base/prelude.h"
 
 struct fetcher;
+struct following;
 struct replica;
 struct replica_manager;
 
+/* Chooses the fetcher by following.source, following.behind and the topic's flush.messages. */
 void fetcher_join(struct replica *replica);
 void fetcher_leave(struct replica *replica);
-/* Moves the partition to the fetcher reserved for replicas that are far behind, or back to its
- * normal fetcher, according to following.behind. */
-void fetcher_move(struct replica *replica);
 /* Tells the fetcher that the partition's fetch position or readiness has changed, so that the next
  * incremental Fetch request is updated. */
 void fetcher_mark_changed(struct replica *replica);
-/* Increments or decrements the number of partitions whose disk writes the fetcher waits for. */
-void fetcher_count_writing(struct fetcher *fetcher, bool increment);
+/* Sets whether the partition has pending writes. Call it again whenever some of them finish: after
+ * a second without a call, the fetcher calls follower_stop_awaiting_write(). */
+void fetcher_set_writing(struct following *following, bool is_writing);
 /* Returns the retry delay after `failures` consecutive failures. */
 int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures);
 

@@ -7,6 +7,9 @@
 
 struct fetch_call {
     struct fetcher *fetcher;
+    struct list node; /* Entry in fetcher->calls. */
+    int64_t sequence; /* Counts the fetcher's requests. */
+    int64_t due_ms;   /* When the request's max_wait_ms ends. */
     struct rpc_call rpc;
     struct arena arena; /* Owns the memory of the request. */
 };
@@ -16,31 +19,36 @@ struct fetcher {
     struct list node; /* Entry in manager->fetchers. */
     int32_t source;
     enum rpc_channel channel;
+    int32_t index; /* Among the fetchers with this source and channel. */
     /* The partitions that this fetcher replicates. Those in the session are near the back. */
     struct list members;
     int32_t member_count;
-    int32_t writing_count; /* The number of partitions with unfinished disk writes. */
-    int64_t writes_due_ms; /* When the fetcher stops waiting for them. */
+    struct list writing; /* The partitions with unfinished writes, by following.stored_ms. */
     /* Fetch session state. */
+    bool is_pipelined; /* The leader has agreed to that for the current session. */
     int32_t session_id;
     int32_t session_epoch; /* The epoch of the next request; 0 means a full fetch. */
     int32_t session_count; /* The number of partitions in the session. */
     /* Partitions whose fetch position may have changed since the last Fetch request. */
     struct list pending;
-    struct list joining; /* Partitions that wait for room in a request, oldest first. */
-    struct heap delayed; /* Partitions that are not ready, by the time of their next check. */
-    bool has_grown;      /* The last request enlarged the session. */
-    bool lists_all;      /* The next full fetch must list every partition. */
-    bool is_long_poll;   /* The last request may wait for longer than SHORT_WAIT_MS. */
+    struct list joining;     /* Partitions that wait for room in a request, oldest first. */
+    struct heap delayed;     /* Partitions that are not ready, by the time of their next check. */
+    int64_t growth_sequence; /* The last request that enlarged the session. */
+    int64_t slice_sequence;  /* The last request that had no room for some joining partitions. */
+    bool lists_all;          /* The next full fetch must list every partition. */
+    bool is_long_poll;       /* The last request may wait for longer than SHORT_WAIT_MS. */
     int64_t short_wait_until_ms;
     struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
-    bool sent;
-    int64_t due_ms; /* When the in-flight request's max_wait_ms ends. */
+    /* The requests in flight, oldest first. Only a pipelined session has more than one. */
+    struct list calls;
+    int32_t call_count;
+    int32_t wanted_call_count;
+    struct fetch_call *superseded; /* May be NULL. It is not in `calls`. */
+    int64_t sent_sequence;
+    int64_t applied_sequence; /* The last request that the leader's latest response reflects. */
+    int64_t sent_ms;
     int64_t responded_ms;
     int32_t overdue_doublings;
-    struct fetch_call calls[2];
-    struct fetch_call *current; /* These two point into `calls`. */
-    struct fetch_call *superseded;
     int32_t failures;
     int64_t retry_at_ms;
     struct env_timer timer;
@@ -60,5 +68,6 @@ int64_t fetcher_session_review(struct fetcher *fetcher);
 /* Lists the reviewed and the forgotten partitions in `request`, whose memory `call` owns. May lower
  * *wake_ms, the time by which the leader should respond. */
 void fetcher_session_fill(struct fetch_call *call, struct fetch_request *request, int64_t *wake_ms);
-/* Passes the partitions of a successful response to their followers. */
-void fetcher_session_apply(const struct fetch_call *call, const struct client_result *result);
+/* Passes the partitions of a successful response to their followers. Returns true if the response
+ * has records. */
+bool fetcher_session_apply(const struct fetch_call *call, const struct client_result *result);

@@ -5,7 +5,9 @@
  *
  * Failure modes:
  * - A failing partition leaves the session until its backoff ends.
- * - Response data is ignored for partitions that left or rejoined after the request was sent. */
+ * - A response is ignored for a partition whose latest probe the leader had not applied yet.
+ * - If a pipelined response does not continue a partition's log, the partition discards it and
+ * those that follow, and probes again. */
 #include "broker/replica/compaction.h"
 #include "broker/replica/fetcher.h"
 #include "broker/replica/fetcher_internal.h"
@@ -19,7 +21,12 @@ enum { MOVE_STEP_MS = 50 };
 
 static const bool LEGAL_TRANSITIONS[FETCH_STATES][FETCH_STATES] = {
     [FETCH_PAUSED] = {[FETCH_PROBING] = true},
-    [FETCH_PROBING] = {[FETCH_PAUSED] = true, [FETCH_REJOINING] = true},
+    [FETCH_PROBING] = {[FETCH_PAUSED] = true,
+                       [FETCH_REPLICATING] = true,
+                       [FETCH_DRAINING] = true,
+                       [FETCH_REJOINING] = true},
+    [FETCH_REPLICATING] = {[FETCH_PAUSED] = true, [FETCH_DRAINING] = true},
+    [FETCH_DRAINING] = {[FETCH_PAUSED] = true, [FETCH_PROBING] = true, [FETCH_REJOINING] = true},
     [FETCH_REJOINING] = {[FETCH_PAUSED] = true},
 };
 
@@ -38,7 +45,7 @@ static void transition_to(struct following *following, enum fetch_state next)
     ASSERT(LEGAL_TRANSITIONS[following->state][next]);
     if (following->state == FETCH_PAUSED) {
         fetcher->session_count++;
-        fetcher->has_grown = true;
+        fetcher->growth_sequence = fetcher->sent_sequence;
         move_to_back(following);
     } else if (next == FETCH_PAUSED) {
         fetcher->session_count--;
@@ -120,41 +127,68 @@ static bool is_in_session(const struct fetcher *fetcher, const struct replica *r
            replica->following->fetcher == fetcher && replica->following->state != FETCH_PAUSED;
 }
 
+static void deliver(struct fetcher *fetcher, struct replica *replica,
+                    const struct fetch_response_partition *part, struct buf *frame)
+{
+    int32_t appended_bytes = follower_handle_response(replica, part, frame);
+    if (!is_in_session(fetcher, replica)) {
+        return;
+    }
+    struct following *following = replica->following;
+    if (appended_bytes > 0) {
+        move_to_back(following); /* One partition must not use up every response's size limit. */
+    }
+    if (fetcher->is_pipelined && appended_bytes > 0 && appended_bytes == part->records.size) {
+        following->next_offset = log_assigned_end(replica->log);
+        transition_to(following, FETCH_REPLICATING);
+    } else if (part->records.size > 0 || part->error_code != KAFKA_NONE ||
+               part->diverging_epoch.epoch >= 0) {
+        transition_to(following, FETCH_DRAINING);
+    }
+}
+
 static void handle_partition(const struct fetch_call *call, const struct uuid *topic_id,
                              const struct fetch_response_partition *part, struct buf *frame)
 {
     struct fetcher *fetcher = call->fetcher;
     struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
     if (!is_in_session(fetcher, replica)) {
-        /* The partition left or rejoined the fetch session after the request was sent, so its data
-         * is stale. */
         return;
     }
+    struct following *following = replica->following;
     fetcher_mark_changed(replica);
     if (call->rpc.is_superseded) {
         /* The data may be older than a later response. The leader repeats records and errors, but
          * repeats its offsets only for a partition that is new in the session. */
-        transition_to(replica->following, FETCH_REJOINING);
-    } else if (follower_handle_response(replica, part, frame) && is_in_session(fetcher, replica)) {
-        /* Move the partition to the back, so that it cannot use up every response's size limit. */
-        move_to_back(replica->following);
+        transition_to(following, FETCH_REJOINING);
+    } else if (following->state == FETCH_REPLICATING && !follower_is_continued_by(replica, part)) {
+        transition_to(following, FETCH_DRAINING);
+    } else if (following->state == FETCH_REPLICATING ||
+               (following->state == FETCH_PROBING &&
+                following->probe_sequence <= fetcher->applied_sequence)) {
+        deliver(fetcher, replica, part, frame);
     }
 }
 
-void fetcher_session_apply(const struct fetch_call *call, const struct client_result *result)
+bool fetcher_session_apply(const struct fetch_call *call, const struct client_result *result)
 {
     const struct fetch_response *response = result->response;
+    bool has_records = false;
     FOR_EACH_ITEM(topic, response->responses) {
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            handle_partition(call, &topic->topic_id, &topic->partitions.items[k], result->frame);
+        FOR_EACH_ITEM(part, topic->partitions) {
+            has_records |= part->records.size > 0;
+            handle_partition(call, &topic->topic_id, part, result->frame);
         }
     }
+    return has_records;
 }
 
 static bool is_unchanged_in_session(const struct replica *replica)
 {
     const struct following *following = replica->following;
-    return following->state != FETCH_PAUSED &&
+    enum fetch_state sent_state =
+        following->last_sent.is_replicating ? FETCH_REPLICATING : FETCH_PROBING;
+    return following->state == sent_state &&
            following->last_sent.offset == replica_local_end(replica) &&
            following->last_sent.log_start == log_durable_start(replica->log) &&
            following->last_sent.clean_offset == compaction_reported_offset(replica) &&
@@ -175,8 +209,13 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     following->last_sent.is_damaged = replica->repair != NULL;
     following->last_sent.leader_epoch = replica->leader_epoch;
     following->last_sent.last_epoch = log_last_epoch(replica->log);
-    transition_to(following, FETCH_PROBING);
-    ASSERT(following->last_sent.offset == log_assigned_end(replica->log));
+    following->last_sent.is_replicating = following->state == FETCH_REPLICATING;
+    if (following->state != FETCH_REPLICATING) {
+        transition_to(following, FETCH_PROBING);
+        following->probe_sequence = fetcher->sent_sequence;
+        following->next_offset = following->last_sent.offset;
+    }
+    ASSERT(following->next_offset == log_assigned_end(replica->log));
     wire_struct_defaults(&wire_struct_fetch_request_partition, part);
     part->partition = replica->key.partition;
     part->current_leader_epoch = following->last_sent.leader_epoch;
@@ -186,6 +225,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     part->clean_offset = following->last_sent.clean_offset;
     part->needs_copy = following->last_sent.needs_copy;
     part->is_damaged = following->last_sent.is_damaged;
+    part->is_replicating = following->last_sent.is_replicating;
     part->partition_max_bytes = fetcher->manager->config.replication.fetch_max_bytes;
     part->high_watermark = replica->high_watermark;
 }
@@ -224,6 +264,19 @@ static void admit_partitions(struct fetcher *fetcher, int64_t now_ms)
 static void review_partition(struct following *following, int64_t now_ms)
 {
     struct replica *replica = following->replica;
+    if (following->state == FETCH_REPLICATING) {
+        if (follower_may_pipeline(replica, now_ms)) {
+            if (is_unchanged_in_session(replica)) {
+                dequeue(following);
+            }
+            return;
+        }
+        transition_to(following, FETCH_DRAINING);
+    }
+    if (following->state == FETCH_DRAINING && !list_empty(&following->writing)) {
+        dequeue(following); /* The end of the write queues the partition again. */
+        return;
+    }
     follower_maybe_pause(replica, now_ms);
     if (!follower_ready(replica, now_ms)) {
         transition_to(following, FETCH_PAUSED);
@@ -239,9 +292,17 @@ static void review_partition(struct following *following, int64_t now_ms)
 int64_t fetcher_session_review(struct fetcher *fetcher)
 {
     int64_t now_ms = env_now_ms(fetcher->manager->env);
-    admit_partitions(fetcher, now_ms);
+    /* Acknowledgements would wait at the leader behind further slices. */
+    bool awaits_slice =
+        fetcher->is_pipelined && fetcher->slice_sequence > fetcher->applied_sequence;
+    if (!awaits_slice) {
+        admit_partitions(fetcher, now_ms);
+    }
     LIST_FOREACH_ENTRY(following, &fetcher->pending, struct following, pending) {
         review_partition(following, now_ms);
+    }
+    if (awaits_slice) {
+        return INT64_MAX;
     }
     if (!list_empty(&fetcher->joining)) {
         return now_ms;
@@ -306,7 +367,10 @@ static void add_forgotten(struct fetch_call *call, struct fetch_request *request
 
 void fetcher_session_fill(struct fetch_call *call, struct fetch_request *request, int64_t *wake_ms)
 {
-    call->fetcher->has_grown = false;
+    if (!list_empty(&call->fetcher->joining) &&
+        *wake_ms <= env_now_ms(call->fetcher->manager->env)) {
+        call->fetcher->slice_sequence = call->sequence;
+    }
     add_partitions(call, request, wake_ms);
     add_forgotten(call, request);
 }

@@ -1,7 +1,7 @@
 /* The follower side of one partition.
  *
  * Happy path: the follower sends its end offset and last leader epoch, and appends the returned
- * batches unchanged. Once they are written (and fsynced, if required), it fetches from the new end
+ * batches unchanged. Once they are written (and fsynced, if required), it reports the new end
  * offset and adopts the leader's high watermark up to that offset.
  *
  * Failure modes:
@@ -36,7 +36,7 @@
 
 enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */
-enum { ISOLATION_MS = 60000 };
+enum { ISOLATION_MS = 60000, SLOW_WRITE_MS = 50 };
 enum { SPACE_WAIT_MS = 5000 }; /* Each retry fetches records that may be discarded again. */
 /* ListOffsets v4 adds the leader epoch, and v9 has both timestamps of tiered storage. */
 enum { PROBE_MIN_VERSION = 4, PROBE_MAX_VERSION = 9 };
@@ -46,9 +46,8 @@ static bool writes_finished(const struct replica *replica)
     return log_assigned_end(replica->log) == replica_local_end(replica);
 }
 
-/* A fetcher sends its next Fetch request only after the previous records are written. This updates
- * whether it has to wait for this partition. It does not wait if the disk is full, since that could
- * block its other partitions indefinitely. */
+/* Updates whether the fetcher expects this partition's records to be stored soon. It does not if
+ * the disk is full, since waiting could block its other partitions indefinitely. */
 static void update_writing(struct replica *replica)
 {
     struct following *following = replica->following;
@@ -58,9 +57,12 @@ static void update_writing(struct replica *replica)
     following->write_overdue = following->write_overdue && !writes_finished(replica);
     bool writing =
         !writes_finished(replica) && !log_dir_full(replica->dir) && !following->write_overdue;
-    if (writing != following->writing) {
-        following->writing = writing;
-        fetcher_count_writing(following->fetcher, writing);
+    bool was_writing = !list_empty(&following->writing);
+    if (writing != was_writing ||
+        (writing && following->stored_offset != replica_local_end(replica))) {
+        following->stored_offset = replica_local_end(replica);
+        fetcher_set_writing(following, writing);
+        fetcher_mark_changed(replica);
     }
 }
 
@@ -378,6 +380,13 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
     follower_probe_end(replica);
 }
 
+/* Queued records keep their whole response in memory, which the fetcher's window does not count. */
+static bool has_slow_write(const struct replica *replica)
+{
+    return log_end(replica->log) < log_assigned_end(replica->log) &&
+           env_now_ms(replica->manager->env) - replica->following->stored_ms > SLOW_WRITE_MS;
+}
+
 static struct buf *records_buffer(const struct wire_records *records, struct buf *frame,
                                   size_t *offset)
 {
@@ -419,9 +428,9 @@ static void align_start_with_batch(struct replica *replica, const struct wire_re
     }
 }
 
-/* Appends the fetched batches to the follower's log. Returns true if at least one was appended. */
-static bool append_records(struct replica *replica, const struct fetch_response_partition *part,
-                           struct buf *frame)
+/* Appends the fetched batches to the follower's log. Returns their size, or 0 after an error. */
+static int32_t append_records(struct replica *replica, const struct fetch_response_partition *part,
+                              struct buf *frame)
 {
     const struct wire_records *records = &part->records;
     struct err_text text = {""};
@@ -429,12 +438,12 @@ static bool append_records(struct replica *replica, const struct fetch_response_
     align_start_with_batch(replica, records);
     if (!log_copy_from(replica->log, part->clean_offset, part->removed_offset)) {
         follower_back_off(replica, "the leader's compaction state is still being saved");
-        return false;
+        return 0;
     }
     int64_t before = log_assigned_end(replica->log);
     int64_t next = before;
     size_t size = size_up_to_epoch(records, replica->leader_epoch);
-    struct buf *buf = records_buffer(records, frame, &offset);
+    struct buf *buf = records_buffer(records, has_slow_write(replica) ? NULL : frame, &offset);
     log_set_has_followers(replica->log, false);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
@@ -448,7 +457,10 @@ static bool append_records(struct replica *replica, const struct fetch_response_
                 ? text.text
                 : "the response has no complete batch from the current or an earlier leader epoch");
     }
-    return next > before;
+    if (next > before && replica->recovery != NULL) {
+        replica->recovery->divergence = next;
+    }
+    return error == ERR_NONE ? (int32_t)size : 0;
 }
 
 static void handle_error(struct replica *replica, enum kafka_error error)
@@ -485,13 +497,20 @@ static void update_catch_up(struct replica *replica, int32_t received)
     if (received > replica->manager->config.replication.fetch_response_max_bytes) {
         following->isolated_until_ms = now_ms + ISOLATION_MS;
     }
-    bool behind = now_ms < following->isolated_until_ms ||
+    /* A move interrupts the pipeline, and the partition would fall behind again unless the high
+     * watermark waits for it. */
+    bool awaits_isr = following->behind && following->state == FETCH_REPLICATING &&
+                      following->leader_high_watermark < log_assigned_end(replica->log) &&
+                      !isr_has(replica, replica->manager->config.broker_id);
+    bool behind = awaits_isr || now_ms < following->isolated_until_ms ||
                   ((large_response || following->behind) &&
                    following->leader_high_watermark > log_assigned_end(replica->log));
     if (behind != following->behind) {
         following->behind = behind;
         log_set_separate_commit(replica->log, behind);
-        fetcher_move(replica);
+        fetcher_leave(replica);
+        fetcher_join(replica);
+        update_writing(replica);
     }
 }
 
@@ -558,25 +577,38 @@ static bool accept_response(struct replica *replica, const struct fetch_response
     return true;
 }
 
-bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
-                              struct buf *frame)
+bool follower_is_continued_by(const struct replica *replica,
+                              const struct fetch_response_partition *part)
+{
+    int64_t end = log_assigned_end(replica->log);
+    if (part->error_code != KAFKA_NONE || part->diverging_epoch.epoch >= 0 ||
+        part->removed_offset > MAX(end, replica->following->accepted_removed_offset)) {
+        return false;
+    }
+    /* Raft's consistency check: a recovering leader can replace its records within its epoch. */
+    return part->records.size <= 0 || (part->start_offset == end &&
+                                       part->previous_epoch == log_epoch_at(replica->log, end - 1));
+}
+
+int32_t follower_handle_response(struct replica *replica,
+                                 const struct fetch_response_partition *part, struct buf *frame)
 {
     struct following *following = replica->following;
     ASSERT(replica->state == REPLICA_ONLINE && replica->role != REPLICA_LEADER);
     bool current =
-        following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
+        following->probe == NULL && following->next_offset == log_assigned_end(replica->log);
     if (!current || log_failed(replica->log) || tiered_follower_intercept(replica, part)) {
-        return false;
+        return 0;
     }
     if (replica->recovery != NULL && part->damage_end_offset >= 0) {
         replica->recovery->damage_end = part->damage_end_offset;
     }
     if (!accept_response(replica, part)) {
-        return false;
+        return 0;
     }
     if (part->diverging_epoch.epoch >= 0 || part->diverging_epoch.end_offset >= 0) {
         handle_divergence(replica, part->diverging_epoch.epoch, part->diverging_epoch.end_offset);
-        return false;
+        return 0;
     }
     enum compaction_verdict verdict = compaction_check_response(replica, part);
     if (verdict == COMPACTION_OUTDATED) {
@@ -586,7 +618,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
                           "moving between log directories");
     }
     if (verdict != COMPACTION_UP_TO_DATE) {
-        return false;
+        return 0;
     }
     int32_t failures_before = following->failures;
     if (following->conflict_offset >= 0) {
@@ -595,10 +627,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     }
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
-    bool appended = part->records.size > 0 && append_records(replica, part, frame);
-    if (appended && replica->recovery != NULL) {
-        replica->recovery->divergence = log_assigned_end(replica->log);
-    }
+    int32_t appended_bytes = part->records.size > 0 ? append_records(replica, part, frame) : 0;
     if (following->failures == failures_before) {
         following->failures = 0;
     }
@@ -613,7 +642,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     }
     replica_advance(replica);
     update_catch_up(replica, part->records.size);
-    return appended;
+    return appended_bytes;
 }
 
 void follower_advance(struct replica *replica)
@@ -706,13 +735,31 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     }
 }
 
-bool follower_ready(const struct replica *replica, int64_t now_ms)
+static bool accepts_records(const struct replica *replica, int64_t now_ms)
 {
     const struct following *following = replica->following;
     /* A fetch tells the leader that the log survives a crash up to the fetch offset. */
-    return following->probe == NULL && writes_finished(replica) &&
-           !log_is_restarting(replica->log) && following->retry_at_ms <= now_ms &&
-           !log_failed(replica->log) && !is_kept_out_of_isr(replica);
+    return following->probe == NULL && !log_is_restarting(replica->log) &&
+           following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
+           !is_kept_out_of_isr(replica);
+}
+
+bool follower_ready(const struct replica *replica, int64_t now_ms)
+{
+    return writes_finished(replica) && accepts_records(replica, now_ms);
+}
+
+bool follower_may_pipeline(const struct replica *replica, int64_t now_ms)
+{
+    const struct following *following = replica->following;
+    /* A throttled follower must decide on each response, before the leader sends it. */
+    bool is_throttled =
+        follower_move_rate(replica) > 0 ||
+        (replica->throttled_follower && !isr_has(replica, replica->manager->config.broker_id));
+    return following->source == replica->leader_id && !is_throttled &&
+           following->next_offset == log_assigned_end(replica->log) &&
+           (writes_finished(replica) || !list_empty(&following->writing)) &&
+           accepts_records(replica, now_ms);
 }
 
 void follower_start(struct replica *replica, int32_t source)
@@ -730,6 +777,7 @@ void follower_start(struct replica *replica, int32_t source)
     following->source = source;
     following->conflict_offset = -1;
     list_init(&following->pending);
+    list_init(&following->writing);
     following->retry_at_ms = INT64_MIN;
     following->isolated_until_ms = INT64_MIN;
     following->leader_high_watermark = -1;
@@ -755,10 +803,6 @@ void follower_stop(struct replica *replica)
     dir_account_release(&following->space);
     probe_free(&following->probe);
     probe_free(&following->start_probe);
-    if (following->writing) {
-        following->writing = false;
-        fetcher_count_writing(following->fetcher, false);
-    }
     fetcher_leave(replica);
     if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */
         log_set_separate_commit(replica->log, false);

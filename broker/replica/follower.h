@@ -48,6 +48,11 @@ enum fetch_state {
     FETCH_PAUSED,
     /* The leader knows the end of the stored log, and checks it before it sends records once. */
     FETCH_PROBING,
+    /* The leader continues after the records that it has sent, without waiting for them to be
+     * stored. Requests report only the durable offset. This needs a pipelined session. */
+    FETCH_REPLICATING,
+    /* Responses are ignored. A probe follows once all received records are stored. */
+    FETCH_DRAINING,
     /* A response was discarded. The partition must leave the session to get its offsets again. */
     FETCH_REJOINING,
     FETCH_STATES
@@ -66,20 +71,26 @@ struct following {
     /* Entry in the fetcher's list of changed or of joining partitions. */
     struct list pending;
     enum fetch_state state;
+    int64_t probe_sequence; /* The fetcher's request that began the last probe. */
+    int64_t next_offset;    /* The offset from which the leader sends its next records. */
     struct {
         int64_t offset;
         int64_t log_start;
         int64_t clean_offset;
         bool needs_copy;
         bool is_damaged;
+        bool is_replicating;
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;
+    /* Entry in the fetcher's list of partitions whose records are being written or fsynced. */
+    struct list writing;
+    int64_t stored_offset; /* The end of the stored records when that entry was made. */
+    int64_t stored_ms;
     struct disk_claim space;
     int64_t retry_at_ms; /* The earliest time of the next fetch. */
     int32_t failures;    /* Consecutive fetch failures. */
-    bool writing;        /* Fetched records are still being written or fsynced. */
-    bool write_overdue;  /* The fetcher has stopped waiting for that write. */
+    bool write_overdue;  /* The fetcher has stopped waiting for the pending writes. */
     bool tried_to_skip;  /* The follower has looked for remote records that it need not copy. */
     /* After an oversized response, the replica uses the catch-up fetcher until this time. */
     int64_t isolated_until_ms;
@@ -114,7 +125,13 @@ int64_t follower_move_rate(const struct replica *replica);
 void follower_maybe_pause(struct replica *replica, int64_t now_ms);
 /* Returns true if the partition can be fetched: no write, offset lookup or backoff is pending. */
 bool follower_ready(const struct replica *replica, int64_t now_ms);
-/* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns true
- * if records were appended. */
-bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
-                              struct buf *frame);
+/* Returns true if the leader may send more records before the earlier ones are stored. */
+bool follower_may_pipeline(const struct replica *replica, int64_t now_ms);
+/* Returns true if one partition of a pipelined response simply continues the log. Anything else is
+ * decided only in a probe, when the leader has seen the exact end of the log. */
+bool follower_is_continued_by(const struct replica *replica,
+                              const struct fetch_response_partition *part);
+/* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns the
+ * bytes of records that were appended, or 0 after an error. It may stop the follower. */
+int32_t follower_handle_response(struct replica *replica,
+                                 const struct fetch_response_partition *part, struct buf *frame);

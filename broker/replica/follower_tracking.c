@@ -9,7 +9,8 @@
  *
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
- * Replica.updateFetchStateOrThrow). */
+ * Replica.updateFetchStateOrThrow). In a pipelined session, it sends further requests while those
+ * records are in flight, so these requests do not count as the previous fetch. */
 #include "broker/replica/follower_tracking.h"
 
 #include "broker/log/repair/damage.h"
@@ -30,7 +31,8 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
                              .log_start = -1,
                              .served_offset = -1,
                              .last_fetch_ms = long_ago_ms,
-                             .last_fetch_leader_end = -1,
+                             .target_offset = -1,
+                             .target_ms = long_ago_ms,
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
                              .behind_since_ms = -1,
                              .broker_epoch = EPOCH_UNSEEN};
@@ -159,6 +161,7 @@ void follower_forget_progress(struct follower *follower)
     detach_clock(follower);
     follower->last_caught_up_ms = long_ago_ms;
     follower->last_fetch_ms = long_ago_ms;
+    follower->target_ms = long_ago_ms;
 }
 
 int32_t replica_count(const struct replica *replica)
@@ -265,9 +268,14 @@ static void record_fetch(struct replica *replica, struct follower *follower,
     attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->clock : NULL);
     if (fetch->fetch_offset >= leader_end) {
         follower->last_caught_up_ms = now;
-    } else if (fetch->fetch_offset >= follower->last_fetch_leader_end &&
-               follower->last_fetch_ms > follower->last_caught_up_ms) {
-        follower->last_caught_up_ms = follower->last_fetch_ms;
+    } else if (fetch->fetch_offset >= follower->target_offset) {
+        follower->last_caught_up_ms = MAX(follower->last_caught_up_ms, follower->target_ms);
+    }
+    bool is_target_in_flight = fetch->fetch_offset < follower->target_offset &&
+                               follower->target_offset <= fetch->sent_offset;
+    if (!is_target_in_flight) {
+        follower->target_offset = leader_end;
+        follower->target_ms = now;
     }
     int64_t behind_since_ms = -1;
     if (fetch->fetch_offset < leader_end) {
@@ -279,7 +287,6 @@ static void record_fetch(struct replica *replica, struct follower *follower,
         replica_mark_changed(replica);
     }
     follower->behind_since_ms = behind_since_ms;
-    follower->last_fetch_leader_end = leader_end;
     follower->last_fetch_ms = now;
     follower->end = fetch->fetch_offset;
     follower->log_start = fetch->log_start_offset;
@@ -298,7 +305,7 @@ static void fill_offsets(const struct replica *replica, struct replica_fetch *fe
      * high watermark. */
     fetch->offsets_changed = high_watermark > fetch->known_high_watermark &&
                              fetch->fetch_offset > fetch->known_high_watermark &&
-                             fetch->fetch_offset >= log_assigned_end(replica->log);
+                             fetch->sent_offset >= log_assigned_end(replica->log);
     fetch->offsets_changed =
         fetch->offsets_changed || fetch->leader_log_start_offset > fetch->known_log_start;
 }
@@ -316,7 +323,7 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
     }
     bool valid = validate_fetch(replica, fetch);
     fill_offsets(replica, fetch);
-    return valid && fetch->fetch_offset < fetch->limit_offset;
+    return valid && fetch->sent_offset < fetch->limit_offset;
 }
 
 /* A follower that has caught up is not delayed, because the high watermark waits for it. */
@@ -328,7 +335,7 @@ static int32_t throttle_move(const struct replica *replica, struct follower *fol
     }
     /* The follower throttles itself until it reaches the high watermark of a response. It must not
      * count as caught up before that, although the log may grow while its fetch is delayed. */
-    follower->last_fetch_leader_end = log_end(replica->log);
+    follower->target_offset = log_end(replica->log);
     return move_throttle_delay_ms(&replica->manager->moves_out, rate,
                                   env_now_ms(replica->manager->env));
 }
@@ -336,6 +343,7 @@ static int32_t throttle_move(const struct replica *replica, struct follower *fol
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
 {
     ASSERT(fetch->replica_id >= 0);
+    fetch->sent_offset = MAX(fetch->sent_offset, fetch->fetch_offset);
     fetch->diverging_epoch = -1;
     fetch->diverging_end_offset = -1;
     fetch->high_watermark = -1;
@@ -384,15 +392,15 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     }
     fill_offsets(replica, fetch);
     fetch->is_outside_isr = !isr_maximal_has(replica, follower->id);
-    fetch->needs_recheck = follower->needs_copy || fetch->fetch_offset < fetch->limit_offset;
-    fetch->repeated = fetch->fetch_offset == follower->served_offset;
+    fetch->needs_recheck = follower->needs_copy || fetch->sent_offset < fetch->limit_offset;
+    fetch->repeated = fetch->sent_offset <= follower->served_offset;
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&
         throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {
         return false;
     }
     fetch->move_delay_ms = throttle_move(replica, follower);
-    return fetch->move_delay_ms == 0 && fetch->fetch_offset < fetch->limit_offset;
+    return fetch->move_delay_ms == 0 && fetch->sent_offset < fetch->limit_offset;
 }
 
 void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
@@ -401,7 +409,7 @@ void replicas_note_served(struct replica_manager *manager, const struct uuid *to
     const struct replica *replica = replicas_find(manager, topic_id, partition);
     struct follower *follower = replica != NULL ? followers_find(replica, fetch->replica_id) : NULL;
     if (follower != NULL) {
-        follower->served_offset = fetch->fetch_offset;
+        follower->served_offset = fetch->sent_offset;
         move_throttle_charge(&manager->moves_out, move_throttle_rate(replica, follower->id),
                              env_now_ms(manager->env), bytes);
     }

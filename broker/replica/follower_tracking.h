@@ -29,7 +29,9 @@ struct follower {
     int64_t served_offset;   /* The last fetch offset at which it was sent records, or -1. */
     int64_t next_removal_ms; /* The earliest time of the next removal for a copy. */
     int64_t last_fetch_ms;
-    int64_t last_fetch_leader_end;
+    /* The leader's log end offset at an earlier fetch, and the time of that fetch. */
+    int64_t target_offset;
+    int64_t target_ms;
     int64_t last_caught_up_ms;
     /* For statistics: the later of last_caught_up_ms and the time at which the log grew beyond
      * `end`. -1 while the follower is at the log end offset. */

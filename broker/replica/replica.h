@@ -52,6 +52,8 @@ struct replication_settings {
     int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes (default 10 MiB) */
     int32_t fetch_backoff_ms;  /* replica.fetch.backoff.ms, the maximum backoff (default 1000) */
     int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
+    int32_t fetcher_count;     /* num.replica.fetchers (default 1) */
+    int32_t fetches_in_flight_max; /* replica.fetch.max.in.flight (default 16) */
     /* metadata.slice.max.items (default 500); see replicas_fetch_slice(). */
     int32_t fetch_slice_items;
     int32_t slice_items; /* metadata.slice.max.items (default 500) */
@@ -62,6 +64,9 @@ struct replication_settings {
     /* True if a Fetch gets all of socket_timeout_ms, even while the leader answers probes. */
     bool is_socket_timeout_fixed;
 };
+
+/* A leader lets this many requests of a pipelined session wait, and then answers the oldest. */
+enum { REPLICA_FETCHES_WAITING_MAX = 40 };
 
 struct replicas_config {
     int32_t broker_id;
@@ -108,6 +113,9 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
                                      const struct replicas_config *config);
 /* Reloads every topic's config through replicas_config.topic_settings. */
 void replicas_reconfigure(struct replica_manager *manager);
+/* Changes fetcher_count and fetch_response_max_bytes, which must be positive. A partition changes
+ * its fetcher when its config is next reloaded. */
+void replicas_set_fetchers(struct replica_manager *manager, int32_t count, int32_t window_bytes);
 /* Creates, updates and deletes replicas to match `image`. Only the topics and configs in `delta`
  * are examined. The caller keeps ownership of both arguments. Logs open asynchronously.
  * The second function handles up to *items_left partitions, subtracts them, and
@@ -339,6 +347,9 @@ struct replica_fetch {
     int64_t broker_epoch; /* ReplicaState.ReplicaEpoch, or -1 if absent. */
     int32_t current_leader_epoch;
     int64_t fetch_offset; /* The follower has stored every record below this offset. */
+    /* The end of the records that are on their way to the follower, in a pipelined session. The
+     * call raises it to fetch_offset. */
+    int64_t sent_offset;
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
     int64_t clean_offset;         /* See broker/log/cleaner/removal.h; 0 if absent. */
@@ -357,7 +368,7 @@ struct replica_fetch {
     int64_t diverging_end_offset;
     int64_t high_watermark;
     int64_t leader_log_start_offset;
-    int64_t limit_offset; /* Records in [fetch_offset, limit_offset) may be sent. */
+    int64_t limit_offset; /* Records in [sent_offset, limit_offset) may be sent. */
     bool offsets_changed; /* The high watermark or log start offset moved, so respond even without
                              records. */
     /* True if the leader replication throttle applies. The caller must then pass the number of

@@ -19,6 +19,7 @@ struct rpc_connection {
     env_conn reported; /* The last connection of `peer` that was passed to fetcher_connected. */
     int32_t broker_id;
     enum rpc_channel channel;
+    int32_t index;
     char host[256];
     uint16_t port;
     struct list calls; /* The calls on this connection that are waiting for a response. */
@@ -83,6 +84,7 @@ static struct rpc_connection *conn_find(const struct broker_client *client,
 {
     return LIST_FIND(conn, &client->conns, struct rpc_connection, node,
                      conn->broker_id == call->broker_id && conn->channel == call->channel &&
+                         conn->index == call->connection_index &&
                          (list_empty(&conn->calls) || !first_call(&conn->calls)->is_superseded));
 }
 
@@ -93,6 +95,7 @@ static struct rpc_connection *conn_new(struct broker_client *client, const struc
     char name[320];
     conn->broker_id = call->broker_id;
     conn->channel = call->channel;
+    conn->index = call->connection_index;
     conn->port = endpoint->port;
     snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
     snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,

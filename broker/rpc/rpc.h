@@ -38,6 +38,7 @@ struct rpc;
 struct rpc_call {
     int32_t broker_id; /* A broker ID, or RPC_CONTROLLER for the active controller. */
     enum rpc_channel channel;
+    int32_t connection_index; /* Selects one of several connections of the channel. */
     int16_t api_key;
     int16_t min_version; /* The highest version in this range that both nodes support is used. */
     int16_t max_version;

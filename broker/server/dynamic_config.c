@@ -130,6 +130,11 @@ void dynamic_config_apply(struct broker *broker, const struct image_delta *delta
         broker_settings_refresh(broker->settings);
         memory_plan_warn(broker->settings, env_logger(broker->env));
         module_config_apply_memory(broker);
+        if (broker->replicas != NULL) {
+            struct replication_settings now = module_config_replication(broker);
+            replicas_set_fetchers(broker->replicas, now.fetcher_count,
+                                  now.fetch_response_max_bytes);
+        }
         network_offload_configure(&broker->sockets);
         broker_lifecycle_report_cordoned_dirs(broker);
         for (int i = 0; i < broker->all_dir_count; i++) {

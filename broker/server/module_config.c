@@ -222,6 +222,8 @@ struct replication_settings module_config_replication(const struct broker *broke
         .fetch_max_bytes = module_config_positive(values, "replica.fetch.max.bytes"),
         .fetch_response_max_bytes =
             (int32_t)MAX(memory_plan_value(broker->settings, PLANNED_REPLICA_FETCH), 1),
+        .fetcher_count = memory_plan_replica_fetchers(broker->settings),
+        .fetches_in_flight_max = settings_int(values, "replica.fetch.max.in.flight"),
         .fetch_backoff_ms = module_config_positive(values, "replica.fetch.backoff.ms"),
         .fetch_slice_items = settings_int(values, "metadata.slice.max.items"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),

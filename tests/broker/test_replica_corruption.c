@@ -486,6 +486,7 @@ static void test_follower_makes_leader_recheck(void **state)
     int32_t leader = brokers_leader(t, "t");
     int32_t late = other_than(leader, 0);
     brokers_produce(t, "t", 1);
+    brokers_run(t, 2000); /* An idle follower has one Fetch waiting, for the next batch. */
     sim_node_stall(brokers_get(t, late)->node, 200000);
     assert_int_equal(brokers_produce_bytes(t, leader, "t", 100), KAFKA_NONE);
     assert_int_equal(brokers_produce_bytes(t, leader, "t", 100000), KAFKA_NONE);

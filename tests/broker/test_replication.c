@@ -473,6 +473,7 @@ static void test_truncate_at_divergence(void **state)
     sim_block(server(2)->node, one, true);
     struct raw_conn *first = send_record("t", 0, 100);
     AWAIT(end_at(2) == 2 && end_at(3) == 2, 100);
+    sim_block(one, server(2)->node, true);
     struct raw_conn *second = send_record("t", 0, 100);
     AWAIT(end_at(3) == 3, 100);
     run(10);
@@ -523,6 +524,8 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
         server(1)->node, server(3)->node,
         (struct sim_path){.delay_min_us = 100, .delay_max_us = 100, .bytes_per_ms = bytes_per_ms});
     slow_syncs(3, sync_ms);
+    /* With the default window, the whole backlog would be in flight at once. */
+    replicas_set_fetchers(server(3)->broker->replicas, 1, 9000);
     AWAIT(isr_count(0) == BROKERS, 5000);
     run(500);
     produce(0, 1, 100); /* A log's first commit after a start takes an extra sync. */

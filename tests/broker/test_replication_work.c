@@ -61,7 +61,7 @@ static void test_new_partitions_do_not_touch_idle_ones(void **state)
         }
         brokers_run(t, 200);
     }
-    assert_in_range(count_checks(t) - before, 10 * FOLLOWERS, 40 * FOLLOWERS);
+    assert_in_range(count_checks(t) - before, 10 * FOLLOWERS, 60 * FOLLOWERS);
     for (int32_t id = 1; id <= THREE_BROKERS; id++) {
         assert_int_equal(fetch_sessions_count(brokers_get(t, id)->broker->api.fetch_sessions),
                          FOLLOWERS);

@@ -158,6 +158,17 @@ static void set_snapshots(struct server *server)
     }
 }
 
+/* A follower with one request in flight behaves as Apache Kafka and release 0.10.0 do. */
+static void set_fetchers(struct server *server)
+{
+    uint64_t choice = server->simulation->seed + (uint64_t)server->id;
+    set_number(server, "replica.fetch.max.in.flight",
+               (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
+    set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
+    set_number(server, "replica.fetch.response.max.bytes",
+               (int64_t[]){10 << 20, 10 << 20, 10 << 20, 16 << 10}[choice / 21 % 4]);
+}
+
 static void set_metadata(struct server *server)
 {
     uint64_t seed = server->simulation->seed;
@@ -401,6 +412,7 @@ void server_configure(struct server *server, const char *voters)
     set_number(server, "group.consumer.assignor.inline.max.cost",
                40 * (int64_t)(run->seed / 3 % 4));
     set_metadata(server);
+    set_fetchers(server);
     set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.heartbeat.interval.ms", 250);

@@ -25,6 +25,7 @@ request fetch_request versions 4-18 flexible 12- key 1
       clean_offset int64 15- tag 10010 15- ignorable
       needs_copy bool 15- tag 10011 15- ignorable  # the follower asks to leave the ISR and copy the log again
       is_damaged bool 15- tag 10045 15- ignorable  # the follower has damaged ranges
+      is_replicating bool 15- tag 10400 15- ignorable  # fetch_offset is only the durable offset; the leader continues after what it has sent
   forgotten_topics_data []forgotten_topic 7-
     topic string 7-12 ignorable
     topic_id uuid 13- ignorable
@@ -33,6 +34,7 @@ request fetch_request versions 4-18 flexible 12- key 1
   repair bool 12- tag 10000 12- ignorable  # a replica asks for batches that are damaged in its log
   contact_timeout_ms int32 15- tag 10001 15- ignorable  # positive in a probe; the sender is never silent for this long
   history bytes 15- null 15- tag 10002 15- default null ignorable  # quorum_history_mark.msg
+  is_pipelined bool 15- tag 10400 15- ignorable  # the follower asks for a pipelined session, or continues one
 response fetch_response versions 4-18 flexible 12- key 1
   throttle_time_ms int32 1- ignorable
   error_code int16 7- ignorable
@@ -66,6 +68,8 @@ response fetch_response versions 4-18 flexible 12- key 1
       lowest_clean_offset int64 12- tag 10012 12- ignorable
       lowest_in_sync_clean_offset int64 12- tag 10013 12- ignorable
       remaining_bytes int64 12- tag 10210 12- ignorable  # for a follower that is behind, the size of the local log after these records
+      start_offset int64 15- tag 10400 15- ignorable  # in a pipelined session, the offset at which the records were read
+      previous_epoch int32 15- tag 10401 15- ignorable  # likewise, the leader epoch of the offset before that one
   node_endpoints []node_endpoint 16- tag 0 16-
     node_id int32 16-
     host string 16-
@@ -73,3 +77,4 @@ response fetch_response versions 4-18 flexible 12- key 1
     rack string 16- null 16- default null
   accepts_probes bool 15- tag 10000 15- ignorable  # set in the response to a probe
   history bytes 15- null 15- tag 10001 15- default null ignorable  # quorum_history_mark.msg
+  later_requests int32 15- tag 10400 15- default -1 ignorable  # how many later requests the leader has applied; -1 unless the session is pipelined

@@ -55,6 +55,7 @@ public class SettingsTable {
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka's leaders do not tell a silent follower from a slow one.
         intend("extra", "replica.contact.timeout.ms");
+        intend("extra", "replica.fetch.max.in.flight");
         // Kafka's controllers wait for a whole session.
         intend("extra", "broker.unresponsive.timeout.ms");
         // Kafka's controllers move no replicas of their own accord.
