@@ -51,7 +51,7 @@ class Load(Program):
     def __init__(self, api, topic, clients, **options):
         """Each client is (node, group, producer id, {partition: position})."""
         super().__init__('bench_load', api, topic.name, 'client_count=%d' % len(clients), *('%s=%d' % pair for pair in options.items()))
-        # A coordinator returns retriable errors while it loads, and when it is overloaded.
+        # A coordinator returns retriable errors when it is overloaded.
         self.may_fail = api == 'commit'
         for node, group, producer_id, positions in clients:
             self.send(*node.address.split(':'), group, producer_id, len(positions), *('%d %d' % pair for pair in positions.items()))
@@ -156,6 +156,8 @@ class Testbed:
         for number, (_, partitions) in enumerate(topic.assign(count, partitions_each)):
             group = '%s-%d' % (topic.name, number)
             coordinator = self.nodes[self.call_until_success('FindCoordinator', 1, Key=group)['NodeId'] - 1]
+            with coordinator.connect() as conn:
+                wait_for('a loaded coordinator', lambda: conn.commit_offsets(group, topic.name, {partitions[0]: 0}) == {partitions[0]: 0})
             clients.append((coordinator, group, -1, dict.fromkeys(partitions, 0)))
         return Load('commit', topic, clients)
 
