@@ -69,6 +69,7 @@ unit_test(test_broken_links SOURCES test_broken_links.c three_broker_fixture.c s
 unit_test(test_mass_changes SOURCES test_mass_changes.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_load_order SOURCES test_load_order.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_replication_work SOURCES test_replication_work.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_sequential_waits SOURCES test_sequential_waits.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unclean_election SOURCES test_unclean_election.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_outages SOURCES test_outages.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transactions SOURCES test_transactions.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
