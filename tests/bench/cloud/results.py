@@ -6,6 +6,8 @@ from tests.bench.cloud.rows import ROWS
 from tests.bench.suite.report import format_median, format_ratios, markdown, paired_ratios
 
 TITLES = {'baseline': 'Baseline', 'barnabas': 'Barnabas', 'kafka': 'Kafka', 'kafka-autotuned': 'Kafka, autotuned', 'kafka-sync': 'Kafka, syncing'}
+COLUMNS = ('Measure', 'File system', 'Unit', *TITLES.values(), 'Barnabas / baseline', 'Target',
+           *('Barnabas / ' + title for system, title in TITLES.items() if system.startswith('kafka')))
 
 
 def verdict(figure, ratio, target):
@@ -57,4 +59,5 @@ class Results:
                 for key, figure in row.figures.items():
                     values = {system: [sample[key] for sample in samples] for system, samples in systems.items()}
                     lines.append(figure_cells(figure, file_system, values))
-        return markdown(lines) if lines else ''
+        columns = [column for column in COLUMNS if any(column in line for line in lines)]
+        return markdown([{column: line.get(column, '') for column in columns} for line in lines]) if lines else ''
