@@ -5,14 +5,39 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "common/base/prelude.h"
+
+enum { IDLE_ARRAY_MAX_BYTES = 64 << 10 };
+
 struct mailbox {
     uv_poll_t poll;
     int fd;
-    void (*receive)(void *ctx, struct list *message);
+    mailbox_receive_fn *receive;
     void *ctx;
+    struct bytes received;
     pthread_mutex_t lock; /* Guards `messages`. */
-    struct list messages;
+    struct bytes messages;
 };
+
+static void clear_messages(struct bytes *messages)
+{
+    messages->size = 0;
+    if (messages->capacity > IDLE_ARRAY_MAX_BYTES) {
+        bytes_free(messages);
+    }
+}
+
+static void move_messages(struct bytes *to, struct bytes *from)
+{
+    if (to->size > 0) {
+        bytes_append(to, from->data, from->size);
+        clear_messages(from);
+        return;
+    }
+    struct bytes empty = *to;
+    *to = *from;
+    *from = empty;
+}
 
 static void on_readable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
@@ -20,19 +45,14 @@ static void on_readable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
     eventfd_t count;
     int rc = eventfd_read(mailbox->fd, &count);
     ASSERT(rc == 0);
-    struct list batch;
-    list_init(&batch);
     pthread_mutex_lock(&mailbox->lock);
-    list_splice(&batch, &mailbox->messages);
+    move_messages(&mailbox->received, &mailbox->messages);
     pthread_mutex_unlock(&mailbox->lock);
-    struct list *message;
-    while ((message = list_pop(&batch)) != NULL) {
-        mailbox->receive(mailbox->ctx, message);
-    }
+    mailbox->receive(mailbox->ctx, mailbox->received.data, mailbox->received.size);
+    clear_messages(&mailbox->received);
 }
 
-int mailbox_open(uv_loop_t *loop, void (*receive)(void *ctx, struct list *message), void *ctx,
-                 struct mailbox **out)
+int mailbox_open(uv_loop_t *loop, mailbox_receive_fn *receive, void *ctx, struct mailbox **out)
 {
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (fd < 0) {
@@ -47,20 +67,19 @@ int mailbox_open(uv_loop_t *loop, void (*receive)(void *ctx, struct list *messag
         return rc;
     }
     pthread_mutex_init(&mailbox->lock, NULL);
-    list_init(&mailbox->messages);
     uv_poll_start(&mailbox->poll, UV_READABLE, on_readable);
     *out = mailbox;
     return 0;
 }
 
-void mailbox_send(struct mailbox *mailbox, struct list *messages)
+void mailbox_send(struct mailbox *mailbox, struct bytes *messages)
 {
-    if (list_empty(messages)) {
+    if (messages->size == 0) {
         return;
     }
     pthread_mutex_lock(&mailbox->lock);
-    bool was_empty = list_empty(&mailbox->messages);
-    list_splice(&mailbox->messages, messages);
+    bool was_empty = mailbox->messages.size == 0;
+    move_messages(&mailbox->messages, messages);
     pthread_mutex_unlock(&mailbox->lock);
     if (was_empty) {
         int rc = eventfd_write(mailbox->fd, 1);
@@ -72,12 +91,14 @@ static void on_closed(uv_handle_t *handle)
 {
     struct mailbox *mailbox = handle->data;
     close(mailbox->fd);
+    bytes_free(&mailbox->messages);
+    bytes_free(&mailbox->received);
     pthread_mutex_destroy(&mailbox->lock);
     mem_free(mailbox);
 }
 
 void mailbox_close(struct mailbox *mailbox)
 {
-    ASSERT(list_empty(&mailbox->messages));
+    ASSERT(mailbox->messages.size == 0);
     uv_close((uv_handle_t *)&mailbox->poll, on_closed);
 }

@@ -1,17 +1,20 @@
-/* A queue of messages from any thread to one libuv loop. Senders pass whole lists, and the loop is
- * woken only if the mailbox was empty, so a busy receiver costs its senders no system call. */
+/* A queue of messages from any thread to one libuv loop. Messages are values in an array that is
+ * reused, so they need no allocation. The loop is woken only if the mailbox was empty. */
 #pragma once
 
 #include <uv.h>
 
-#include "common/base/list.h"
+#include "common/base/buf.h"
 
 struct mailbox;
 
-/* `receive` is called on `loop` for each message, in order. Returns 0 or a libuv error code. */
-int mailbox_open(uv_loop_t *loop, void (*receive)(void *ctx, struct list *message), void *ctx,
-                 struct mailbox **out);
-/* Moves all of `messages`, if there are any, into the mailbox. */
-void mailbox_send(struct mailbox *mailbox, struct list *messages);
+/* Receives `size` bytes of whole messages, in order. They are valid only during the call. */
+typedef void mailbox_receive_fn(void *ctx, void *messages, size_t size);
+
+/* `receive` is called on `loop`. Returns 0 or a libuv error code. */
+int mailbox_open(uv_loop_t *loop, mailbox_receive_fn *receive, void *ctx, struct mailbox **out);
+/* Moves all of `messages`, if there are any, into the mailbox. The caller still owns the emptied
+ * array, and must free it eventually. */
+void mailbox_send(struct mailbox *mailbox, struct bytes *messages);
 /* The mailbox must be empty and have no senders left. The next iteration of its loop frees it. */
 void mailbox_close(struct mailbox *mailbox);

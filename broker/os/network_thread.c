@@ -25,8 +25,8 @@ enum {
 static struct network_event *add_event(struct network_thread *thread, enum network_event_kind kind,
                                        struct offloaded_conn *conn)
 {
-    struct network_event *event = MEM_NEW(struct network_event, .kind = kind, .conn = conn);
-    list_push(&thread->unsent_events, &event->node);
+    struct network_event *event = (void *)bytes_extend(&thread->unsent_events, sizeof *event);
+    *event = (struct network_event){.kind = kind, .conn = conn};
     return event;
 }
 
@@ -187,16 +187,14 @@ static bool request_prefetch(void *range, int64_t at, size_t size, struct net_wa
     return true;
 }
 
-static void send_pieces(struct offloaded_conn *conn, struct net_piece *pieces, int count)
+static void send_piece(struct offloaded_conn *conn, struct net_piece *piece)
 {
-    for (struct net_piece *piece = pieces; piece < pieces + count; piece++) {
-        piece->prefetch = piece->prefetch != NULL ? request_prefetch : NULL;
-        if (conn->on_thread.net != NULL) {
-            net_send(conn->on_thread.net, piece, 1);
-        } else {
-            on_dequeued(conn, net_piece_size(piece));
-            net_piece_free(piece);
-        }
+    piece->prefetch = piece->prefetch != NULL ? request_prefetch : NULL;
+    if (conn->on_thread.net != NULL) {
+        net_send(conn->on_thread.net, piece, 1);
+    } else {
+        on_dequeued(conn, net_piece_size(piece));
+        net_piece_free(piece);
     }
 }
 
@@ -232,10 +230,8 @@ static void close_conn(struct offloaded_conn *conn, bool flush_first)
     add_event(conn->thread, EVENT_RELEASED, conn);
 }
 
-static void on_command(void *ctx, struct list *node)
+static void run_command(struct network_thread *thread, struct network_command *command)
 {
-    struct network_thread *thread = ctx;
-    struct network_command *command = CONTAINER_OF(node, struct network_command, node);
     struct offloaded_conn *conn = command->conn;
     switch (command->kind) {
     case COMMAND_ATTACH:
@@ -243,7 +239,7 @@ static void on_command(void *ctx, struct list *node)
         net_conn_attach(thread->net, command->net, &net_events, conn);
         break;
     case COMMAND_SEND:
-        send_pieces(conn, command->pieces, command->piece_count);
+        send_piece(conn, &command->piece);
         break;
     case COMMAND_RESUME:
         resume(conn, command->allocate_frame);
@@ -268,7 +264,14 @@ static void on_command(void *ctx, struct list *node)
         uv_stop(&thread->loop);
         break;
     }
-    mem_free(command);
+}
+
+static void on_commands(void *thread, void *messages, size_t size)
+{
+    struct network_command *commands = messages;
+    for (size_t i = 0; i < size / sizeof *commands; i++) {
+        run_command(thread, &commands[i]);
+    }
 }
 
 static void on_prepare(uv_prepare_t *prepare)
@@ -300,6 +303,8 @@ static void thread_free(struct network_thread *thread)
     uv_run(&thread->loop, UV_RUN_DEFAULT);
     int rc = uv_loop_close(&thread->loop);
     ASSERT(rc == 0);
+    bytes_free(&thread->unsent_commands);
+    bytes_free(&thread->unsent_events);
     mem_free(thread);
 }
 
@@ -312,8 +317,6 @@ int network_thread_start(struct network_threads *all, size_t index, struct netwo
         return rc;
     }
     thread->all = all;
-    list_init(&thread->unsent_commands);
-    list_init(&thread->unsent_events);
     list_init(&thread->progressing);
     uv_timer_init(&thread->loop, &thread->progress_timer);
     uv_prepare_init(&thread->loop, &thread->prepare);
@@ -321,7 +324,7 @@ int network_thread_start(struct network_threads *all, size_t index, struct netwo
     /* libuv runs prepare handles in reverse start order, so this one follows that of `net`. */
     uv_prepare_start(&thread->prepare, on_prepare);
     thread->net = net_new(&thread->loop, NULL);
-    rc = mailbox_open(&thread->loop, on_command, thread, &thread->commands);
+    rc = mailbox_open(&thread->loop, on_commands, thread, &thread->commands);
     if (rc == 0) {
         char name[32];
         snprintf(name, sizeof name, "net-%zu", index);

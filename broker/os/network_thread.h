@@ -1,7 +1,8 @@
 /* The protocol between the event loop (offload.c) and the network threads (network_thread.c).
  *
  * The event loop sends commands and a thread sends events. Each side collects its messages and
- * passes them on once per loop iteration. A request normally takes one event and one command.
+ * passes them on once per loop iteration. A request normally takes one event, and one command for
+ * each piece of its response. A pointer to a message is valid only until the next one is added.
  *
  * A thread that may not read further pauses the connection and sets `awaits_resume` in its last
  * event. The event loop sends COMMAND_RESUME once the connection's owner has accepted that event.
@@ -21,14 +22,13 @@
 struct network_threads {
     struct os *os;
     struct mailbox *events;
-    _Atomic int64_t read_ahead_limit_bytes;
-    _Atomic int64_t read_ahead_bytes;
 
-    /* Only the event loop uses the remaining fields. */
+    /* Only the event loop uses these fields. */
     struct network_thread **items;
     size_t count;
     size_t capacity;
     size_t drained_count;
+    size_t delivered_bytes;    /* Leaves read_ahead_bytes at the end of the iteration. */
     int64_t retry_start_at_ms; /* After a failure, no thread is started before this time. */
     struct loop_load load;
     clockid_t main_thread_clock;
@@ -36,6 +36,10 @@ struct network_threads {
     struct list conns; /* The open connections on threads, in the order for the next recall. */
     size_t conn_count;
     size_t recall_count; /* The recalls that have not been answered. */
+
+    /* The threads write here for each frame, so this is far from the fields that the loop reads. */
+    _Atomic int64_t read_ahead_bytes;
+    _Atomic int64_t read_ahead_limit_bytes;
 };
 
 struct network_thread {
@@ -44,7 +48,7 @@ struct network_thread {
     struct mailbox *commands;
 
     /* Only the event loop uses these fields. */
-    struct list unsent_commands;
+    struct bytes unsent_commands;
     size_t conn_count;
 
     /* Only the thread uses these fields. */
@@ -52,7 +56,7 @@ struct network_thread {
     uv_prepare_t prepare;
     uv_timer_t progress_timer;
     struct net *net;
-    struct list unsent_events;
+    struct bytes unsent_events;
     size_t unsent_frame_bytes;
     struct list progressing; /* Connections with progress that has not been reported. */
     bool draining;
@@ -70,7 +74,7 @@ struct offloaded_conn {
         struct env_post deliver;
         struct list node; /* Entry in network_threads.conns. */
         bool is_being_recalled;
-        struct list held_commands;
+        struct bytes held_commands;
     } on_loop;
 
     struct {
@@ -99,18 +103,16 @@ enum network_command_kind {
 };
 
 struct network_command {
-    struct list node;
     enum network_command_kind kind;
     struct offloaded_conn *conn;
     union {
         struct net_conn *net;             /* COMMAND_ATTACH */
-        int piece_count;                  /* COMMAND_SEND */
+        struct net_piece piece;           /* COMMAND_SEND */
         bool allocate_frame;              /* COMMAND_RESUME: the result of `partial_frame` */
         struct frame_inspector inspector; /* COMMAND_SET_INSPECTOR */
         bool flush_first;                 /* COMMAND_CLOSE */
         struct net_wait *wait;            /* COMMAND_PREFETCH_DONE */
     };
-    struct net_piece pieces[];
 };
 
 enum network_event_kind {
@@ -127,7 +129,6 @@ enum network_event_kind {
 };
 
 struct network_event {
-    struct list node;
     enum network_event_kind kind;
     bool awaits_resume;
     struct offloaded_conn *conn;

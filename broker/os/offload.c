@@ -16,35 +16,46 @@
 enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
 /* A returning connection costs the event loop several system calls, so few return at a time. */
 enum { CHECK_INTERVAL_MS = 100, RECALLS_PER_CHECK = 256 };
+enum { CACHE_LINE_BYTES = 64, FRAME_HEAD_BYTES = 3 * CACHE_LINE_BYTES };
+
+struct inbox_entry {
+    struct list node;
+    struct network_event event;
+};
 
 static struct network_command *add_command(struct network_thread *thread,
                                            enum network_command_kind kind,
-                                           struct offloaded_conn *conn, int piece_count)
+                                           struct offloaded_conn *conn)
 {
-    struct network_command *command =
-        mem_alloc(sizeof *command + (size_t)piece_count * sizeof command->pieces[0]);
-    *command = (struct network_command){.kind = kind, .conn = conn, .piece_count = piece_count};
     bool is_held = conn != NULL && conn->on_loop.is_being_recalled;
-    list_push(is_held ? &conn->on_loop.held_commands : &thread->unsent_commands, &command->node);
+    struct network_command *command = (void *)bytes_extend(
+        is_held ? &conn->on_loop.held_commands : &thread->unsent_commands, sizeof *command);
+    command->kind = kind;
+    command->conn = conn;
     return command;
 }
 
 static struct network_command *add_conn_command(struct offloaded_conn *conn,
                                                 enum network_command_kind kind)
 {
-    return add_command(conn->thread, kind, conn, 0);
+    return add_command(conn->thread, kind, conn);
 }
 
-static void event_free(struct network_event *event)
+static void event_release(const struct network_event *event)
 {
     if (event->kind == EVENT_FRAME) {
-        event->conn->thread->all->read_ahead_bytes -= (int64_t)event->input.read_ahead_bytes;
+        event->conn->thread->all->delivered_bytes += event->input.read_ahead_bytes;
         event->conn->window_used_bytes -= event->input.window_bytes;
         buf_unref(event->input.frame);
     } else if (event->kind == EVENT_ENDED) {
         mem_free(event->ended.why);
     }
-    mem_free(event);
+}
+
+static void inbox_entry_free(struct inbox_entry *entry)
+{
+    event_release(&entry->event);
+    mem_free(entry);
 }
 
 static void close_and_notify(const struct os_conn *conn, enum err reason, const char *why)
@@ -54,9 +65,15 @@ static void close_and_notify(const struct os_conn *conn, enum err reason, const 
     closed.events->closed(closed.ctx, closed.handle, reason, why);
 }
 
-/* Returns false if the owner paused the connection instead of accepting the event. */
-static bool deliver_input(const struct os_conn *owner, struct network_event *event)
+/* Returns false if the connection is paused, or the owner paused it instead of accepting the event.
+ */
+static bool deliver_input(struct network_event *event)
 {
+    const struct os_conn *owner = event->conn->on_loop.conn;
+    if (event->conn->paused || owner->os->stopping) {
+        return false;
+    }
+    os_update_clock(owner->os);
     if (event->kind == EVENT_ENDED) {
         close_and_notify(owner, event->ended.reason, event->ended.why);
         return true;
@@ -87,33 +104,33 @@ static bool deliver_input(const struct os_conn *owner, struct network_event *eve
 static void deliver_inbox(struct env_post *post)
 {
     struct offloaded_conn *conn = CONTAINER_OF(post, struct offloaded_conn, on_loop.deliver);
-    struct os *os = conn->thread->all->os;
     struct list *inbox = &conn->on_loop.inbox;
-    struct list *node;
-    while (!conn->paused && !os->stopping && (node = list_pop(inbox)) != NULL) {
-        struct network_event *event = CONTAINER_OF(node, struct network_event, node);
-        os_update_clock(os);
-        if (deliver_input(conn->on_loop.conn, event)) {
-            event_free(event);
-        } else {
-            list_push(inbox->next, node); /* The event returns to the front. */
+    LIST_DRAIN(entry, inbox, struct inbox_entry, node) {
+        if (!deliver_input(&entry->event)) {
+            list_push(inbox->next, &entry->node); /* The event returns to the front. */
+            return;
         }
+        inbox_entry_free(entry);
     }
 }
 
-static void add_to_inbox(struct offloaded_conn *conn, struct network_event *event)
+static void deliver_or_queue(struct offloaded_conn *conn, struct network_event *event)
 {
     struct list *inbox = &conn->on_loop.inbox;
     if (!list_empty(inbox)) {
         /* Any later event supersedes a progress report, which keeps the inbox short. */
-        struct network_event *last = CONTAINER_OF(inbox->prev, struct network_event, node);
-        if (last->kind == EVENT_PARTIAL_FRAME) {
-            ASSERT(!last->awaits_resume || event->kind == EVENT_ENDED);
+        struct inbox_entry *last = CONTAINER_OF(inbox->prev, struct inbox_entry, node);
+        if (last->event.kind == EVENT_PARTIAL_FRAME) {
+            ASSERT(!last->event.awaits_resume || event->kind == EVENT_ENDED);
             list_remove(&last->node);
-            event_free(last);
+            inbox_entry_free(last);
         }
+    } else if (deliver_input(event)) {
+        event_release(event);
+        return;
     }
-    list_push(inbox, &event->node);
+    struct inbox_entry *entry = MEM_NEW(struct inbox_entry, .event = *event);
+    list_push(inbox, &entry->node);
     deliver_inbox(&conn->on_loop.deliver);
 }
 
@@ -133,17 +150,18 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
     struct os_conn *owner = conn->on_loop.conn;
     remove_conn(conn);
     bool is_open = os_conn_attach(owner, net);
-    LIST_DRAIN(command, &conn->on_loop.held_commands, struct network_command, node) {
-        ASSERT(command->kind == COMMAND_SEND || command->kind == COMMAND_SET_INSPECTOR);
-        for (int i = 0; command->kind == COMMAND_SEND && i < command->piece_count; i++) {
-            if (is_open) {
-                net_send(net, &command->pieces[i], 1);
-            } else {
-                net_piece_free(&command->pieces[i]);
-            }
+    struct bytes *held = &conn->on_loop.held_commands;
+    for (size_t at = 0; at < held->size; at += sizeof(struct network_command)) {
+        struct network_command *command = (void *)(held->data + at);
+        if (command->kind != COMMAND_SEND) {
+            ASSERT(command->kind == COMMAND_SET_INSPECTOR);
+        } else if (is_open) {
+            net_send(net, &command->piece, 1);
+        } else {
+            net_piece_free(&command->piece);
         }
-        mem_free(command);
     }
+    bytes_free(held);
     mem_free(conn);
 }
 
@@ -159,20 +177,20 @@ static void on_recalled(struct offloaded_conn *conn, struct net_conn *net)
         /* The owner has closed the connection meanwhile. The held commands complete that. */
         add_conn_command(conn, COMMAND_ATTACH)->net = net;
     }
-    list_splice(&conn->thread->unsent_commands, &conn->on_loop.held_commands);
+    struct bytes *held = &conn->on_loop.held_commands;
+    bytes_append(&conn->thread->unsent_commands, held->data, held->size);
+    bytes_free(held);
 }
 
-static void on_event(void *ctx, struct list *node)
+static void handle_event(struct network_threads *all, struct network_event *event)
 {
-    struct network_threads *all = ctx;
-    struct network_event *event = CONTAINER_OF(node, struct network_event, node);
     const struct os_conn *owner = event->conn != NULL ? event->conn->on_loop.conn : NULL;
     switch (event->kind) {
     case EVENT_PARTIAL_FRAME:
     case EVENT_FRAME:
     case EVENT_ENDED:
         if (owner != NULL) {
-            add_to_inbox(event->conn, event);
+            deliver_or_queue(event->conn, event);
             return;
         }
         break;
@@ -194,7 +212,32 @@ static void on_event(void *ctx, struct list *node)
         all->drained_count++;
         break;
     }
-    event_free(event);
+    event_release(event);
+}
+
+/* Another core has written the frame, so the loop would otherwise wait for each cache line. */
+static void load_into_cpu_cache(const struct network_event *event)
+{
+    if (event->kind == EVENT_FRAME) {
+        __builtin_prefetch(event->conn);
+        __builtin_prefetch(event->input.frame);
+        for (size_t at = 0; at < MIN(event->input.progress.size, FRAME_HEAD_BYTES);
+             at += CACHE_LINE_BYTES) {
+            __builtin_prefetch(event->input.frame->data + at);
+        }
+    }
+}
+
+static void on_events(void *all, void *messages, size_t size)
+{
+    struct network_event *events = messages;
+    size_t count = size / sizeof *events;
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 < count) {
+            load_into_cpu_cache(&events[i + 1]);
+        }
+        handle_event(all, &events[i]);
+    }
 }
 
 void os_prefetch_done(struct os *os, struct net_wait *wait)
@@ -205,16 +248,16 @@ void os_prefetch_done(struct os *os, struct net_wait *wait)
         return;
     }
     struct network_thread *thread = CONTAINER_OF(loop, struct network_thread, loop);
-    add_command(thread, COMMAND_PREFETCH_DONE, NULL, 0)->wait = wait;
+    add_command(thread, COMMAND_PREFETCH_DONE, NULL)->wait = wait;
 }
 
 void offloaded_send(struct offloaded_conn *conn, const struct env_send_part *pieces, int count)
 {
-    struct network_command *command = add_command(conn->thread, COMMAND_SEND, conn, count);
     size_t bytes = 0;
     for (int i = 0; i < count; i++) {
-        command->pieces[i] = os_net_piece(&pieces[i]);
-        bytes += net_piece_size(&command->pieces[i]);
+        struct network_command *command = add_conn_command(conn, COMMAND_SEND);
+        command->piece = os_net_piece(&pieces[i]);
+        bytes += net_piece_size(&command->piece);
     }
     conn->queued_bytes += bytes;
 }
@@ -235,10 +278,9 @@ void offloaded_pause(struct offloaded_conn *conn, bool paused)
 void offloaded_close(struct offloaded_conn *conn, bool flush_first)
 {
     remove_conn(conn);
-    LIST_FOREACH(node, &conn->on_loop.inbox) {
-        event_free(CONTAINER_OF(node, struct network_event, node));
+    LIST_DRAIN(entry, &conn->on_loop.inbox, struct inbox_entry, node) {
+        inbox_entry_free(entry);
     }
-    list_init(&conn->on_loop.inbox);
     add_conn_command(conn, COMMAND_CLOSE)->flush_first = flush_first;
 }
 
@@ -249,7 +291,7 @@ static void start_thread(struct network_threads *all)
         return;
     }
     struct network_thread *thread = NULL;
-    int rc = all->events == NULL ? mailbox_open(&os->loop, on_event, all, &all->events) : 0;
+    int rc = all->events == NULL ? mailbox_open(&os->loop, on_events, all, &all->events) : 0;
     if (rc == 0) {
         rc = network_thread_start(all, all->count, &thread);
     }
@@ -354,7 +396,6 @@ static void on_detached(void *ctx, struct net_conn *net)
     conn->paused = owner->paused;
     conn->on_loop.conn = owner;
     list_init(&conn->on_loop.inbox);
-    list_init(&conn->on_loop.held_commands);
     env_post_init(&conn->on_loop.deliver, deliver_inbox);
     conn->on_thread.inspector = owner->inspector;
     list_init(&conn->on_thread.progress_node);
@@ -466,16 +507,20 @@ void os_network_init(struct os *os)
 
 void os_network_flush(struct os *os)
 {
-    for (size_t i = 0; i < os->network_threads->count; i++) {
-        struct network_thread *thread = os->network_threads->items[i];
-        mailbox_send(thread->commands, &thread->unsent_commands);
+    struct network_threads *all = os->network_threads;
+    if (all->delivered_bytes > 0) {
+        all->read_ahead_bytes -= (int64_t)all->delivered_bytes;
+        all->delivered_bytes = 0;
+    }
+    for (size_t i = 0; i < all->count; i++) {
+        mailbox_send(all->items[i]->commands, &all->items[i]->unsent_commands);
     }
 }
 
 static void broadcast(struct os *os, enum network_command_kind kind)
 {
     for (size_t i = 0; i < os->network_threads->count; i++) {
-        add_command(os->network_threads->items[i], kind, NULL, 0);
+        add_command(os->network_threads->items[i], kind, NULL);
     }
     os_network_flush(os);
 }
