@@ -22,6 +22,8 @@ struct client_job;
  * partitions. Without this limit, a request with tens of millions of array elements could exhaust
  * the broker's memory. */
 enum { API_DECODED_MAX_BYTES = 64 << 20 };
+/* Decoding may allocate this much whatever the settings are. */
+enum { API_DECODED_MIN_BYTES = 1 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
 
@@ -158,6 +160,8 @@ struct request {
     void *state;                 /* Private to the handler. */
     size_t state_bytes;          /* An estimate of the handler's memory outside the arena. */
     struct arena adopted_arena;  /* Holds a forwarded response that a worker has decoded. */
+    /* The work of a network thread on `frame`, or NULL. It is in `arena`. */
+    const struct decoded_frame *decoded;
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);

@@ -12,6 +12,7 @@
 #include "broker/api/handlers.h"
 #include "broker/quorum/quorum.h"
 #include "broker/security/authorizer.h"
+#include "common/wire/decoded_frame.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/message_keys.h"
 #include "common/wire/reflection.h"
@@ -26,8 +27,7 @@ enum {
     OTHER_ENTRIES_FACTOR = 5,
     LONG_NAME_BYTES = 256,
     FRAME_BYTES_PER_ENTRY = 1024,
-    DECODED_BYTES_PER_ENTRY = 256,
-    DECODED_MIN_BYTES = 1 << 20
+    DECODED_BYTES_PER_ENTRY = 256
 };
 
 enum kafka_error request_decode_header(struct request *request, struct wire_in *in,
@@ -129,12 +129,26 @@ static enum kafka_error reject_large_request(const struct wire_api *api, int64_t
     return KAFKA_INVALID_REQUEST;
 }
 
+static enum err read_body(struct request *request, const struct wire_message *message,
+                          struct wire_in *in, int64_t limit)
+{
+    int16_t version = request->header.api_version;
+    request->body = decoded_frame_read(request->decoded, message, version, in);
+    if (request->body != NULL) {
+        return ERR_NONE;
+    }
+    size_t max_bytes = API_DECODED_MIN_BYTES + (size_t)limit * DECODED_BYTES_PER_ENTRY;
+    request->body = arena_alloc(&request->arena, wire_message_size(message));
+    return wire_decode_within(message, version, in, request->body, &request->arena,
+                              MIN(max_bytes, API_DECODED_MAX_BYTES));
+}
+
 enum kafka_error request_decode_body(struct request *request, struct wire_in *in,
                                      struct err_text *why)
 {
     const struct wire_api *api = wire_api_of(request->header.api_key);
-    request->body = arena_alloc(&request->arena, wire_message_size(api->request));
     if (request->unsupported_version) {
+        request->body = arena_alloc(&request->arena, wire_message_size(api->request));
         wire_defaults(api->request, request->body);
         return KAFKA_NONE;
     }
@@ -143,10 +157,7 @@ enum kafka_error request_decode_body(struct request *request, struct wire_in *in
     if (api->key != WIRE_PRODUCE && (int64_t)request->frame->size / FRAME_BYTES_PER_ENTRY > limit) {
         return reject_large_request(api, limit, why);
     }
-    size_t max_bytes = DECODED_MIN_BYTES + (size_t)limit * DECODED_BYTES_PER_ENTRY;
-    enum err error = wire_decode_within(
-        api->request, request->header.api_version, in, request->body, &request->arena,
-        max_bytes < API_DECODED_MAX_BYTES ? max_bytes : API_DECODED_MAX_BYTES);
+    enum err error = read_body(request, api->request, in, limit);
     if (error == ERR_TOO_LARGE ||
         (error == ERR_NONE && has_too_many_entries(request, api, limit))) {
         return reject_large_request(api, limit, why);

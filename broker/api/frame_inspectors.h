@@ -1,12 +1,17 @@
-/* Checks the record batches in a frame on a network thread (broker/env/offload.h), and attaches the
- * results to the frame (broker/log/write/frame_summary.h). Both functions accept any bytes, and
- * leave the reporting of errors to the event loop. */
+/* Decodes a frame and checks its record batches on a network thread (broker/env/offload.h), and
+ * attaches the results to the frame (common/wire/decoded_frame.h). Both functions accept any bytes,
+ * and leave the reporting of errors to the event loop. */
 #pragma once
 
 #include "broker/env/env.h"
 
-/* Validates the batches of a Produce request, with work that is proportional to the frame's size.
- */
-void inspect_produce_request(const struct env *env, struct buf *frame, int unused);
-/* Verifies the checksums of the batches in a Fetch response of the given version. */
+enum inspection {
+    INSPECT_BATCHES = 1 << 0, /* Validates the batches of a Produce request. */
+    INSPECT_CPU_TIME = 1 << 1 /* Measures the CPU time, which takes two system calls. */
+};
+
+/* Decodes a request, with work that is proportional to the frame's size. `inspections` is a mask of
+ * enum inspection. */
+void inspect_request(const struct env *env, struct buf *frame, int inspections);
+/* Decodes a Fetch response of the given version, and verifies the checksums of its batches. */
 void inspect_fetch_response(const struct env *env, struct buf *frame, int version);

@@ -438,7 +438,7 @@ static bool validate_part(const struct produce_part *part, const struct log_conf
     size_t offset = frame_offset(part);
     size_t size = (size_t)part->in->records.size;
     uint8_t *data = request->frame->data + offset;
-    const struct verified_range *range = frame_summary_find(request->frame, offset);
+    const struct verified_range *range = frame_summary_find(request->decoded, offset);
     if (range != NULL && range->has_summary && range->size == size &&
         batch_summary_is_acceptable(data, size, &range->summary, config, now_ms)) {
         *result = (struct validation_result){0};

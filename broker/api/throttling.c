@@ -1,9 +1,9 @@
 #include "broker/api/throttling.h"
 
 #include "broker/api/fetch.h"
-#include "broker/log/write/frame_summary.h"
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"
+#include "common/wire/decoded_frame.h"
 #include "common/wire/reflection.h"
 #include "broker/api/request_metrics.h"
 #include "common/wire/request_response.h"
@@ -197,7 +197,9 @@ bool throttling_admit(struct request *request)
                                request->quota_client_id);
     if (!waits && request->header.api_key == WIRE_PRODUCE) {
         charge(request, QUOTA_PRODUCE, (double)request->frame->size);
-        scheduler_charge_quota(request->client, frame_summary_cpu_us(request->frame));
+    }
+    if (!waits && request->decoded != NULL) {
+        scheduler_charge_quota(request->client, request->decoded->cpu_us);
     }
     return !waits;
 }

@@ -24,6 +24,7 @@
 #include "broker/env/tls.h"
 #include "broker/memory/budget.h"
 #include "broker/share/share.h"
+#include "common/wire/decoded_frame.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/broker_heartbeat.h"
@@ -283,12 +284,18 @@ static void hold_connection(void *ctx UNUSED, struct request *request, bool held
     }
 }
 
+static void set_inspection(struct conn *conn, enum inspection kind, bool enabled)
+{
+    if (((conn->inspections & (int)kind) != 0) != enabled) {
+        conn->inspections ^= (int)kind;
+        env_conn_set_inspector(conn->server->env, conn->id, inspect_request, conn->inspections);
+    }
+}
+
 static void validate_ahead(void *ctx UNUSED, struct request *request, bool enabled)
 {
-    const struct conn *conn = request->conn;
-    if (conn != NULL) {
-        env_conn_set_inspector(conn->server->env, conn->id,
-                               enabled ? inspect_produce_request : NULL, 0);
+    if (request->conn != NULL) {
+        set_inspection(request->conn, INSPECT_BATCHES, enabled);
     }
 }
 
@@ -342,6 +349,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
                                                 .peer = conn->peer,
                                                 .software = &conn->counted_as.software};
     request->frame = frame;
+    request->decoded = decoded_frame_take(frame, &request->arena);
     /* The API decides when the request starts, and therefore when the rest is decoded. */
     request->header.api_key =
         (int16_t)(frame->size >= sizeof(int16_t) ? frame->data[0] << 8 | frame->data[1] : -1);
@@ -476,6 +484,10 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
         conn->deferred = request;
         return;
     }
+    /* The measuring never ends, because a thread cannot tell which client id has a quota. */
+    if (scheduler_client_has_quota(conn->client)) {
+        set_inspection(conn, INSPECT_CPU_TIME, true);
+    }
     request->arrived_ms = env_now_ms(conn->server->env);
     conn->handling = request;
     request_dispatch(request);
@@ -529,6 +541,7 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     request_memory_on_frame(conn, frame);
     if (!conn->thread_is_chosen && !authentication_is_incomplete(conn)) {
         conn->thread_is_chosen = true;
+        env_conn_set_inspector(conn->server->env, id, inspect_request, conn->inspections);
         network_offload_accepted(conn->listener, id);
     }
     conn_mark_used(conn);

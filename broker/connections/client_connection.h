@@ -43,7 +43,8 @@ struct conn {
     struct env_timer throttle; /* Armed while a quota keeps the connection paused. */
     int64_t throttled_until_ms;
     struct memory_account *slot_owner; /* Counts it in LIMIT_CONNECTION_SLOTS. May be NULL. */
-    bool held; /* A handler has paused reading until it finishes its request. */
+    int inspections; /* What a network thread does with its requests: a mask of enum inspection. */
+    bool held;       /* A handler has paused reading until it finishes its request. */
     bool in_tls_handshake;
     bool thread_is_chosen; /* num.network.threads has been applied to the connection. */
     bool paused;

@@ -17,6 +17,7 @@ enum {
     WINDOW_BYTES = 2 << 20,
     WINDOW_FRAMES = 64,
     FRAME_OVERHEAD_BYTES = 256,
+    ANNOTATION_OVERHEAD_BYTES = 4096, /* The unused part of an arena's last block. */
     /* A long iteration passes on its frames in portions, to keep the later stages busy. */
     UNSENT_FRAME_BYTES_MAX = 2 << 20,
     PROGRESS_INTERVAL_MS = 100
@@ -116,21 +117,34 @@ static bool on_partial_frame(void *ctx, UNUSED struct net_conn *net, const struc
     return conn->on_thread.admission == FRAME_ALLOCATED;
 }
 
+/* Returns the bytes that the annotation adds to the read-ahead budget. Their number is not known in
+ * advance, so each thread may exceed the budget by one annotation. */
+static size_t inspect_frame(const struct offloaded_conn *conn, struct buf *frame)
+{
+    struct network_threads *all = conn->thread->all;
+    struct frame_inspector inspector = conn->on_thread.inspector;
+    if (inspector.inspect == NULL || all->read_ahead_bytes >= all->read_ahead_limit_bytes) {
+        return 0;
+    }
+    inspector.inspect(&all->os->env, frame, inspector.argument);
+    const struct arena *annotation = frame->annotation;
+    size_t bytes = annotation != NULL ? annotation->used_bytes + ANNOTATION_OVERHEAD_BYTES : 0;
+    all->read_ahead_bytes += (int64_t)bytes;
+    return bytes;
+}
+
 static void on_frame(void *ctx, UNUSED struct net_conn *net, struct buf *frame)
 {
     struct offloaded_conn *conn = ctx;
     struct network_thread *thread = conn->thread;
-    struct frame_inspector inspector = conn->on_thread.inspector;
-    if (inspector.inspect != NULL) {
-        inspector.inspect(&thread->all->os->env, frame, inspector.argument);
-    }
+    size_t annotation_bytes = inspect_frame(conn, frame);
     bool is_charged = conn->on_thread.read_ahead_bytes > 0 || charge_read_ahead(conn, frame->size);
-    size_t window_bytes =
-        frame->size > WINDOW_BYTES / WINDOW_FRAMES ? frame->size : WINDOW_BYTES / WINDOW_FRAMES;
+    size_t window_bytes = MAX(frame->size + annotation_bytes, WINDOW_BYTES / WINDOW_FRAMES);
     struct network_event *event = add_event(thread, EVENT_FRAME, conn);
     event->input.progress = env_partial_frame_of(frame, (uint32_t)frame->size);
     event->input.frame = frame;
-    event->input.read_ahead_bytes = end_frame(conn);
+    event->input.annotation = frame->annotation;
+    event->input.read_ahead_bytes = end_frame(conn) + annotation_bytes;
     event->input.window_bytes = window_bytes;
     if (atomic_fetch_add(&conn->window_used_bytes, window_bytes) >= WINDOW_BYTES || !is_charged) {
         await_resume(event);

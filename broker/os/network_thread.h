@@ -135,7 +135,8 @@ struct network_event {
     union {
         struct {
             struct env_partial_frame progress;
-            struct buf *frame; /* NULL in EVENT_PARTIAL_FRAME */
+            struct buf *frame;      /* NULL in EVENT_PARTIAL_FRAME */
+            const void *annotation; /* The frame's, only to load it into the CPU cache early. */
             size_t read_ahead_bytes;
             size_t window_bytes;
         } input;

@@ -16,7 +16,7 @@
 enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
 /* A returning connection costs the event loop several system calls, so few return at a time. */
 enum { CHECK_INTERVAL_MS = 100, RECALLS_PER_CHECK = 256 };
-enum { CACHE_LINE_BYTES = 64, FRAME_HEAD_BYTES = 3 * CACHE_LINE_BYTES };
+enum { CACHE_LINE_BYTES = 64, CACHE_LINES_AHEAD = 5 };
 
 struct inbox_entry {
     struct list node;
@@ -215,16 +215,10 @@ static void handle_event(struct network_threads *all, struct network_event *even
     event_release(event);
 }
 
-/* Another core has written the frame, so the loop would otherwise wait for each cache line. */
-static void load_into_cpu_cache(const struct network_event *event)
+static void load_into_cpu_cache(const void *object)
 {
-    if (event->kind == EVENT_FRAME) {
-        __builtin_prefetch(event->conn);
-        __builtin_prefetch(event->input.frame);
-        for (size_t at = 0; at < MIN(event->input.progress.size, FRAME_HEAD_BYTES);
-             at += CACHE_LINE_BYTES) {
-            __builtin_prefetch(event->input.frame->data + at);
-        }
+    for (size_t i = 0; object != NULL && i < CACHE_LINES_AHEAD; i++) {
+        __builtin_prefetch((const void *)((uintptr_t)object + i * CACHE_LINE_BYTES));
     }
 }
 
@@ -233,8 +227,11 @@ static void on_events(void *all, void *messages, size_t size)
     struct network_event *events = messages;
     size_t count = size / sizeof *events;
     for (size_t i = 0; i < count; i++) {
-        if (i + 1 < count) {
-            load_into_cpu_cache(&events[i + 1]);
+        /* Another core has written these, so the loop would wait for each cache line in turn. */
+        if (i + 1 < count && events[i + 1].kind == EVENT_FRAME) {
+            __builtin_prefetch(events[i + 1].conn);
+            load_into_cpu_cache(events[i + 1].input.frame);
+            load_into_cpu_cache(events[i + 1].input.annotation);
         }
         handle_event(all, &events[i]);
     }

@@ -54,7 +54,10 @@ void buf_unref(struct buf *b)
     uint32_t before = atomic_fetch_sub_explicit(&b->refs, 1, memory_order_acq_rel);
     ASSERT(before > 0);
     if (before == 1) {
-        mem_free(b->annotation);
+        if (b->annotation != NULL) {
+            struct arena annotation = *(struct arena *)b->annotation; /* It holds itself. */
+            arena_free(&annotation);
+        }
         if (b->size_class != 0) {
             release_buffer(b);
         } else {

@@ -11,6 +11,7 @@
 
 #include "common/client/cluster_internal.h"
 #include "common/client/conn_internal.h"
+#include "common/wire/decoded_frame.h"
 #include "common/client/handshake.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/produce.h"
@@ -330,9 +331,12 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
 {
     LOCAL_ARENA(arena);
     const struct wire_message *message = call->api->response;
-    void *response = arena_alloc(&arena, wire_message_size(message));
-    enum err e =
-        wire_decode_within(message, call->version, in, response, &arena, DECODED_MAX_BYTES);
+    void *response = decoded_frame_read(decoded_frame_of(frame), message, call->version, in);
+    enum err e = ERR_NONE;
+    if (response == NULL) {
+        response = arena_alloc(&arena, wire_message_size(message));
+        e = wire_decode_within(message, call->version, in, response, &arena, DECODED_MAX_BYTES);
+    }
     struct client_result result = {
         .error_message = "", .version = call->version, .response = response, .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {

@@ -10,6 +10,8 @@
 #include "common/wire/wire.h"
 
 enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT = 27 };
+/* A further spare context exists only once that many threads have decompressed at the same time. */
+enum { ZSTD_SPARES = 8 };
 
 struct decompressor {
     enum batch_codec codec;
@@ -21,34 +23,36 @@ struct decompressor {
     z_stream gzip;
     LZ4F_dctx *lz4;
     ZSTD_DCtx *zstd;
-    _Atomic(ZSTD_DCtx *) *zstd_spare; /* Receives the context after use. May be NULL. */
+    _Atomic(ZSTD_DCtx *) *zstd_spare; /* NULL, or ZSTD_SPARES places for the context after use. */
 };
 
 /* Creating a zstd context costs more than decompressing a small batch, so contexts are reused. A
  * context keeps its largest buffer, and would then accept matches beyond a smaller window, which
- * consumers reject. Each window size therefore has its own spare context.
+ * consumers reject. Each window size therefore has its own spare contexts.
  *
  * Returns NULL unless the data is one frame with a common window size (RFC 8878, 3.1.1.1). */
 static _Atomic(ZSTD_DCtx *) *find_zstd_spare(const uint8_t *data, size_t size)
 {
     enum { FLAGS_AT = 4, WINDOW_AT = 5, SINGLE_SEGMENT = 0x20, MANTISSAS = 8, EXPONENTS = 12 };
     static const uint8_t magic[] = {0x28, 0xB5, 0x2F, 0xFD};
-    static _Atomic(ZSTD_DCtx *) without_window, by_exponent[EXPONENTS];
+    static _Atomic(ZSTD_DCtx *) without_window[ZSTD_SPARES], by_exponent[EXPONENTS][ZSTD_SPARES];
     if (size <= WINDOW_AT || memcmp(data, magic, sizeof magic) != 0 ||
         ZSTD_findFrameCompressedSize(data, size) != size) {
         return NULL;
     }
     if (data[FLAGS_AT] & SINGLE_SEGMENT) {
-        return &without_window;
+        return without_window;
     }
     int exponent = data[WINDOW_AT] / MANTISSAS;
-    return data[WINDOW_AT] % MANTISSAS == 0 && exponent < EXPONENTS ? &by_exponent[exponent] : NULL;
+    return data[WINDOW_AT] % MANTISSAS == 0 && exponent < EXPONENTS ? by_exponent[exponent] : NULL;
 }
 
 static void acquire_zstd(struct decompressor *d)
 {
     d->zstd_spare = find_zstd_spare(d->in.at, wire_in_left(&d->in));
-    d->zstd = d->zstd_spare != NULL ? atomic_exchange(d->zstd_spare, NULL) : NULL;
+    for (int i = 0; d->zstd_spare != NULL && d->zstd == NULL && i < ZSTD_SPARES; i++) {
+        d->zstd = atomic_exchange(&d->zstd_spare[i], NULL);
+    }
     if (d->zstd == NULL) {
         d->zstd = ZSTD_createDCtx();
         ASSERT(d->zstd != NULL);
@@ -61,7 +65,9 @@ static void release_zstd(struct decompressor *d)
     enum { SPARE_BYTES_MAX = 4 << 20 };
     if (d->zstd_spare != NULL && ZSTD_sizeof_DCtx(d->zstd) <= SPARE_BYTES_MAX) {
         ZSTD_DCtx_reset(d->zstd, ZSTD_reset_session_only);
-        d->zstd = atomic_exchange(d->zstd_spare, d->zstd);
+        for (int i = 0; d->zstd != NULL && i < ZSTD_SPARES; i++) {
+            d->zstd = atomic_exchange(&d->zstd_spare[i], d->zstd);
+        }
     }
     ZSTD_freeDCtx(d->zstd);
 }

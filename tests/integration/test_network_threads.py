@@ -21,8 +21,8 @@ CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 3
 THRESHOLD, OFFLOADED = 'network.threads.min.load.percent', 'barnabas_network_thread_connections'
 
 
-def produce_frame(correlation_id, batch, acks=-1):
-    frame = struct.pack('>hhihhhii', 0, 3, correlation_id, -1, -1, acks, 30000, 1) + text('t')
+def produce_frame(correlation_id, batch, acks=-1, version=3):
+    frame = struct.pack('>hhihhhii', 0, version, correlation_id, -1, -1, acks, 30000, 1) + text('t')
     frame += struct.pack('>iii', 1, 0, len(batch)) + batch
     return struct.pack('>i', len(frame)) + frame
 
@@ -76,6 +76,36 @@ class NetworkThreads(unittest.TestCase):
             self.assertEqual(conn.produce(key, {0: batch})[0][0], error, key)
             self.assertEqual(conn.produce(key, {0: self.corrupt_batch(4000)})[0][0], CORRUPT_MESSAGE)
         self.assertEqual(conn.fetch('compression.type', 0, 0, 100000)[22] & 7, 1)
+
+    def test_small_compressed_batches_on_several_threads(self):
+        broker = Broker('num.network.threads=3', ALWAYS_OFFLOAD).start()
+        conns = [self.connect(broker) for _ in range(3)]
+        self.create_topic(conns[0], 'zstd', ('compression.type', 'zstd'))
+        self.create_topic(conns[0], 't')
+        self.assertEqual(conns[0].produce('zstd', {0: record_batch_builder.batch(5, 100)})[0][0], 0)
+        with open(glob.glob(broker.data + '/zstd-0/*.log')[0], 'rb') as segment:
+            batch = segment.read()
+        self.assertEqual(batch[22] & 7, 4)
+        cases = [(batch, 0), (batch[:-1] + bytes([batch[-1] ^ 1]), CORRUPT_MESSAGE)] * 20
+        for _ in range(3):
+            for conn in conns:
+                conn.sock.sendall(b''.join(produce_frame(0, data, version=7) for data, _ in cases))
+            for conn in conns:
+                for _, error in cases:
+                    response = next_response(conn)
+                    self.assertEqual((response.take('ii'), response.text(), response.take('iih')), ((0, 1), 't', (1, 0, error)))
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_the_event_loop_rejects_requests_that_a_thread_has_read(self):
+        broker = Broker('num.network.threads=1', ALWAYS_OFFLOAD, 'max.request.entries=1000').start()
+        too_many = struct.pack('>i', 1001) + text('t') * 1001 + b'\0'
+        for body, message in ((too_many, 'the Metadata request has too many entries'), (too_many[:-2], 'cannot decode Metadata request')):
+            conn = self.connect(broker)
+            frame = struct.pack('>hhih', METADATA, 4, 0, -1) + body
+            conn.sock.sendall(struct.pack('>i', len(frame)) + frame)
+            self.assertEqual(conn.sock.recv(1), b'')
+            broker.wait_log(message)
+        self.assertEqual(broker.stop(), 0, broker.log())
 
     def test_pipelined_requests_keep_their_order(self):
         batches = [record_batch_builder.batch(1, size) for size in (10, 3000, 40000, 20, 300000)] * 40

@@ -249,7 +249,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         return ERR_NO_SPACE;
     }
     size_t end = offset + size;
-    const struct verified_range *verified = frame_summary_find(buf, offset);
+    const struct verified_range *verified = frame_summary_find(decoded_frame_of(buf), offset);
     size_t verified_end = offset + (verified != NULL ? verified->size : 0);
     enum err e = ERR_NONE;
     for (size_t at = offset; e == ERR_NONE && end - at >= BATCH_HEADER_BYTES;) {

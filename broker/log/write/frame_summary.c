@@ -1,30 +1,27 @@
 #include "broker/log/write/frame_summary.h"
 
-static struct frame_summary *summary_of(struct buf *frame)
-{
-    if (frame->annotation == NULL) {
-        struct frame_summary *summary = mem_alloc(sizeof *summary + sizeof summary->ranges[0]);
-        *summary = (struct frame_summary){.capacity = 1};
-        frame->annotation = summary;
-    }
-    return frame->annotation;
-}
+struct frame_summary {
+    size_t count;
+    size_t capacity;
+    struct verified_range *ranges;
+};
 
-void frame_summary_add(struct buf *frame, const struct verified_range *range)
+void frame_summary_add(struct decoded_frame *frame, const struct verified_range *range)
 {
-    struct frame_summary *summary = summary_of(frame);
+    if (frame->summary == NULL) {
+        frame->summary = arena_alloc(&frame->arena, sizeof(struct frame_summary));
+    }
+    struct frame_summary *summary = frame->summary;
     ASSERT(summary->count == 0 || summary->ranges[summary->count - 1].offset < range->offset);
     if (summary->count == summary->capacity) {
-        summary->capacity *= 2;
-        summary = mem_realloc(summary, sizeof *summary + summary->capacity * sizeof *range);
-        frame->annotation = summary;
+        summary->capacity = 2 * summary->capacity + 1;
+        struct verified_range *grown = arena_array(&frame->arena, summary->capacity, sizeof *range);
+        for (size_t i = 0; i < summary->count; i++) {
+            grown[i] = summary->ranges[i];
+        }
+        summary->ranges = grown;
     }
     summary->ranges[summary->count++] = *range;
-}
-
-void frame_summary_set_cpu_us(struct buf *frame, int64_t cpu_us)
-{
-    summary_of(frame)->cpu_us = cpu_us;
 }
 
 static int compare_offset(const void *key, const void *item)
@@ -32,18 +29,12 @@ static int compare_offset(const void *key, const void *item)
     return COMPARE(*(const size_t *)key, ((const struct verified_range *)item)->offset);
 }
 
-const struct verified_range *frame_summary_find(const struct buf *frame, size_t offset)
+const struct verified_range *frame_summary_find(const struct decoded_frame *frame, size_t offset)
 {
-    const struct frame_summary *summary = frame->annotation;
+    const struct frame_summary *summary = frame != NULL ? frame->summary : NULL;
     if (summary == NULL) {
         return NULL;
     }
     return bsearch(&offset, summary->ranges, summary->count, sizeof summary->ranges[0],
                    compare_offset);
-}
-
-int64_t frame_summary_cpu_us(const struct buf *frame)
-{
-    const struct frame_summary *summary = frame->annotation;
-    return summary != NULL ? summary->cpu_us : 0;
 }

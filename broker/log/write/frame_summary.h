@@ -1,8 +1,9 @@
-/* The results of checking the record batches in a frame on a network thread, stored as the frame's
- * annotation. They only save work: the event loop checks any batch that has no summary. */
+/* The results of checking the record batches in a frame on a network thread, stored with the
+ * decoded frame. They only save work: the event loop checks any batch that has no summary. */
 #pragma once
 
 #include "broker/log/write/batch_validator.h"
+#include "common/wire/decoded_frame.h"
 
 /* A range of the frame that consists of whole batches with correct checksums. */
 struct verified_range {
@@ -12,17 +13,7 @@ struct verified_range {
     struct batch_summary summary;
 };
 
-struct frame_summary {
-    int64_t cpu_us; /* The CPU time to charge to the client's request quota. */
-    size_t count;
-    size_t capacity;
-    struct verified_range ranges[];
-};
-
 /* Ranges must be added in order of their offsets, and before the frame is shared. */
-void frame_summary_add(struct buf *frame, const struct verified_range *range);
-void frame_summary_set_cpu_us(struct buf *frame, int64_t cpu_us);
-
-/* These two functions accept any buffer. The first returns the range at `offset`, or NULL. */
-const struct verified_range *frame_summary_find(const struct buf *frame, size_t offset);
-int64_t frame_summary_cpu_us(const struct buf *frame);
+void frame_summary_add(struct decoded_frame *frame, const struct verified_range *range);
+/* Returns the range at `offset`, or NULL. `frame` may be NULL. */
+const struct verified_range *frame_summary_find(const struct decoded_frame *frame, size_t offset);
