@@ -121,9 +121,10 @@ const struct setting_def table_server[] = {
            "The number of request handler threads, which Barnabas does not have. Its event loop "
            "processes requests, and each log directory has its own disk threads."),
     NUMBER("num.network.threads", INT, "3", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
-           "The number of threads that take over socket I/O, TLS and record validation while the "
-           "event loop is busy. With 0, or if this is not set and only one or two cores are "
-           "usable, the event loop always does that work. A change applies to new connections."),
+           "The number of threads that take over socket I/O, TLS, decoding and record validation "
+           "while the event loop is busy. If this is not set, the number grows with their load "
+           "from 3 to half of the cores, and is 0 on one or two cores. With 0, the event loop "
+           "always does that work. A change applies to new connections."),
     NUMBER("producer.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed Produce requests."),

@@ -7,8 +7,18 @@
 
 /* On fewer cores, handing requests between threads costs more than it gains. */
 enum { CORES_FOR_THREADS_MIN = 3 };
+/* One event loop cannot keep more threads busy. Each thread has buffers of its own, so a node with
+ * little memory for reading ahead gets fewer. */
+enum { DEFAULT_THREADS_MAX = 16, READ_AHEAD_BYTES_PER_THREAD = 2 << 20 };
 
 static const char SETTING[] = "num.network.threads";
+
+/* Half of the cores remain for the event loop and the disk threads. */
+static int default_thread_limit(const struct env *env, int64_t read_ahead_bytes)
+{
+    int by_cores = MIN(env_usable_cores(env) / 2, DEFAULT_THREADS_MAX);
+    return (int)MIN(by_cores, read_ahead_bytes / READ_AHEAD_BYTES_PER_THREAD);
+}
 
 static void offload(struct socket_server *server, const char *listener, enum api_listener kind,
                     env_conn conn)
@@ -31,6 +41,8 @@ static void offload(struct socket_server *server, const char *listener, enum api
     struct env_offload options = {.thread_count = settings_int(values, key)};
     if (is_enabled && options.thread_count > 0) {
         options.read_ahead_bytes = memory_budget_limits(server->env).request_bytes / 16;
+        options.max_thread_count =
+            is_set ? 0 : default_thread_limit(server->env, options.read_ahead_bytes);
         env_conn_offload(server->env, conn, &options);
     }
 }

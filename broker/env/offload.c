@@ -21,6 +21,11 @@ void env_conn_offload(struct env *env, env_conn conn, const struct env_offload *
     }
 }
 
+bool env_is_offloading(const struct env *env)
+{
+    return env->ops->offload != NULL && env->ops->offload->is_offloading(env);
+}
+
 void env_conn_set_inspector(struct env *env, env_conn conn, env_frame_inspector inspect,
                             int argument)
 {

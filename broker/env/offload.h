@@ -10,6 +10,9 @@
 struct env_offload {
     /* The connection goes to the least used of this many threads, which start on demand. */
     int thread_count;
+    /* If this is higher, the number of threads follows their load up to this limit, and the
+     * connection may move to another thread to keep their numbers of connections even. */
+    int max_thread_count;
     /* The limit on the frames, of all connections together, that the threads read before the event
      * loop has accepted them. Beyond it, each connection reads at most 64 KiB ahead. */
     int64_t read_ahead_bytes;
@@ -30,6 +33,8 @@ void env_set_offload_threshold(struct env *env, int percent);
  * later frame arrives, as soon as its output queue is empty. It returns between two frames. The
  * connection stays on the event loop in the simulator, or if no thread can be started. */
 void env_conn_offload(struct env *env, env_conn conn, const struct env_offload *offload);
+/* Returns true if the event loop is busy, and has connections on threads. */
+bool env_is_offloading(const struct env *env);
 /* Sets the inspector that runs while the connection is on a thread, or removes it if `inspect` is
  * NULL. Frames that have been read ahead are not affected, so no frame is certain to be inspected.
  */
@@ -38,6 +43,7 @@ void env_conn_set_inspector(struct env *env, env_conn conn, env_frame_inspector 
 
 struct env_offload_ops {
     int (*usable_cores)(const struct env *env);
+    bool (*is_offloading)(const struct env *env);
     void (*set_threshold)(struct env *env, int percent);
     void (*offload)(struct env *env, env_conn conn, const struct env_offload *offload);
     void (*set_inspector)(struct env *env, env_conn conn, env_frame_inspector inspect,

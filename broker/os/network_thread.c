@@ -8,6 +8,8 @@
  * intervals, so that the owner can enforce its timeouts. */
 #include "broker/os/network_thread.h"
 
+#include <sched.h>
+
 #include "broker/os/mailbox.h"
 #include "common/base/mem_cache.h"
 #include "common/wire/frame.h"
@@ -300,6 +302,11 @@ static void on_prepare(uv_prepare_t *prepare)
 
 static void *thread_main(void *loop)
 {
+    /* Without an idle core, a woken thread would preempt the event loop for a few messages at a
+     * time. SCHED_BATCH prevents that and keeps the thread's share. A failure only costs speed. */
+    if (sched_getscheduler(0) == SCHED_OTHER) {
+        (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
+    }
     mem_cache_attach();
     uv_run(loop, UV_RUN_DEFAULT);
     mem_cache_detach();
@@ -348,6 +355,9 @@ int network_thread_start(struct network_threads *all, size_t index, struct netwo
         thread_free(thread);
         return rc;
     }
+    rc = pthread_getcpuclockid(thread->id, &thread->cpu_clock);
+    ASSERT(rc == 0);
+    thread->index = index;
     *out = thread;
     return 0;
 }

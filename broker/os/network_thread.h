@@ -50,6 +50,9 @@ struct network_thread {
     /* Only the event loop uses these fields. */
     struct bytes unsent_commands;
     size_t conn_count;
+    size_t recall_count;
+    size_t index;
+    clockid_t cpu_clock;
 
     /* Only the thread uses these fields. */
     uv_loop_t loop;

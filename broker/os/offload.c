@@ -167,6 +167,7 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
 
 static void on_recalled(struct offloaded_conn *conn, struct net_conn *net)
 {
+    conn->thread->recall_count--;
     conn->thread->all->recall_count--;
     conn->on_loop.is_being_recalled = false;
     if (net != NULL && conn->on_loop.conn != NULL) {
@@ -325,7 +326,12 @@ static int64_t cpu_clock_us(clockid_t clock)
 
 static struct loop_load_sample sample_load(const struct network_threads *all)
 {
+    int64_t network_cpu_us = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        network_cpu_us += cpu_clock_us(all->items[i]->cpu_clock);
+    }
     return (struct loop_load_sample){.now_us = os_monotonic_us(),
+                                     .network_cpu_us = network_cpu_us,
                                      .loop_cpu_us = cpu_clock_us(all->main_thread_clock),
                                      .process_cpu_us = cpu_clock_us(CLOCK_PROCESS_CPUTIME_ID)};
 }
@@ -338,6 +344,29 @@ static bool measure_is_busy(struct network_threads *all)
     return all->load.is_busy;
 }
 
+static size_t thread_limit(const struct network_threads *all, const struct os_conn *owner)
+{
+    return (size_t)MAX(owner->thread_count, MIN(all->load.needed_threads, owner->max_thread_count));
+}
+
+/* A connection changes threads by way of the event loop, which passes it on at its next frame. */
+static bool should_leave_thread(const struct network_threads *all,
+                                const struct offloaded_conn *conn)
+{
+    const struct os_conn *owner = conn->on_loop.conn;
+    if (!all->load.is_busy) {
+        return true;
+    }
+    if (owner->max_thread_count <= owner->thread_count ||
+        all->os->env.now_ms < all->retry_start_at_ms) {
+        return false;
+    }
+    size_t limit = thread_limit(all, owner);
+    size_t even_share = (all->conn_count + limit - 1) / limit;
+    const struct network_thread *thread = conn->thread;
+    return thread->index >= limit || thread->conn_count > even_share + thread->recall_count;
+}
+
 static void recall_conns(struct network_threads *all)
 {
     for (size_t i = 0; i < all->conn_count && i < RECALLS_PER_CHECK; i++) {
@@ -346,9 +375,11 @@ static void recall_conns(struct network_threads *all)
         list_push(&all->conns, node);
         struct offloaded_conn *conn = CONTAINER_OF(node, struct offloaded_conn, on_loop.node);
         /* Held output would keep the thread from reporting that earlier output has drained. */
-        if (!conn->on_loop.is_being_recalled && conn->queued_bytes == 0) {
+        if (!conn->on_loop.is_being_recalled && conn->queued_bytes == 0 &&
+            should_leave_thread(all, conn)) {
             add_conn_command(conn, COMMAND_RECALL);
             conn->on_loop.is_being_recalled = true;
+            conn->thread->recall_count++;
             all->recall_count++;
         }
     }
@@ -365,9 +396,8 @@ static void schedule_check(struct network_threads *all)
 static void check_load(struct env_timer *timer)
 {
     struct network_threads *all = CONTAINER_OF(timer, struct network_threads, check_timer);
-    if (!measure_is_busy(all)) {
-        recall_conns(all);
-    }
+    (void)measure_is_busy(all);
+    recall_conns(all);
     schedule_check(all);
 }
 
@@ -384,7 +414,7 @@ static void on_detached(void *ctx, struct net_conn *net)
 {
     struct os_conn *owner = ctx;
     struct network_threads *all = owner->os->network_threads;
-    size_t limit = (size_t)owner->thread_count;
+    size_t limit = thread_limit(all, owner);
     if (all->count < limit && least_used_thread(all, limit)->conn_count > 0) {
         start_thread(all);
     }
@@ -428,6 +458,7 @@ static void offload(struct env *env, env_conn handle, const struct env_offload *
     if (owner != NULL && owner->offloaded == NULL) {
         os->network_threads->read_ahead_limit_bytes = options->read_ahead_bytes;
         owner->thread_count = options->thread_count;
+        owner->max_thread_count = options->max_thread_count;
         os_conn_offload_if_busy(owner);
     }
 }
@@ -451,7 +482,13 @@ static int usable_cores(const struct env *env)
     return ((const struct os *)env)->usable_cores;
 }
 
+static bool is_offloading(const struct env *env)
+{
+    return os_network_is_offloading((const struct os *)env);
+}
+
 const struct env_offload_ops os_offload_ops = {.usable_cores = usable_cores,
+                                               .is_offloading = is_offloading,
                                                .set_threshold = set_threshold,
                                                .offload = offload,
                                                .set_inspector = set_inspector};
@@ -482,10 +519,8 @@ void os_network_add_samples(const struct os *os, int64_t uptime_us, struct sampl
     samples_add(out, METRIC_OFFLOADED_CONNECTIONS, NULL, (int64_t)all->conn_count);
     add_idle_time(out, uptime_us, "event-loop", all->main_thread_clock);
     for (size_t i = 0; i < all->count; i++) {
-        clockid_t clock;
-        if (pthread_getcpuclockid(all->items[i]->id, &clock) == 0) {
-            add_idle_time(out, uptime_us, arena_printf(&out->arena, "network-%zu", i), clock);
-        }
+        add_idle_time(out, uptime_us, arena_printf(&out->arena, "network-%zu", i),
+                      all->items[i]->cpu_clock);
     }
 }
 

@@ -80,6 +80,7 @@ struct os_conn {
     struct net_conn *net;             /* NULL while the connection is on a network thread. */
     struct offloaded_conn *offloaded; /* NULL while it is on the event loop. */
     int thread_count;                 /* The network threads that it may use. */
+    int max_thread_count;             /* As in struct env_offload. */
     struct frame_inspector inspector;
     struct net_layer *tls; /* Owned by `net`. NULL on a plaintext connection, and after a move. */
     const struct os_tls_context *tls_context; /* NULL on a plaintext connection. */

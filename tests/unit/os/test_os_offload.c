@@ -61,7 +61,9 @@ static void *on_accepted(void *ctx, env_conn id, const struct env_peer *from)
 {
     (void)from;
     conn = id;
-    env_conn_offload(env, id, &(struct env_offload){.thread_count = 2, .read_ahead_bytes = 4096});
+    env_conn_offload(
+        env, id,
+        &(struct env_offload){.thread_count = 1, .max_thread_count = 2, .read_ahead_bytes = 4096});
     return ctx;
 }
 
@@ -98,27 +100,35 @@ static void expect_refused_recall(void)
     assert_int_equal(os_network_offloaded_count(os), 1);
 }
 
-static int connect_on_thread(void **state)
+/* Returns the peer's socket of a further connection, once that is on a thread. */
+static int connect_peer(void)
 {
-    (void)state;
     static const struct env_conn_events events = {
         .frame = on_frame, .partial_frame = on_partial_frame, .closed = on_closed};
     struct err_text text;
-    memset(received, 0, sizeof received);
-    has_progress = false;
-    close_reason = ERR_NONE;
-    os = os_open(NULL, &text);
-    env = os_env(os);
+    size_t count = os_network_offloaded_count(os);
     listener =
         (struct env_listener){.events = &events, .accepted = on_accepted, .max_frame_bytes = 100};
     assert_int_equal(env_listen(env, &listener, "127.0.0.1", 0, &text), ERR_NONE);
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_port = htons(listener.bound_port),
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    peer = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(connect(peer, (struct sockaddr *)&to, sizeof to), 0);
-    RUN_UNTIL(os_network_offloaded_count(os) == 1);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
+    RUN_UNTIL(os_network_offloaded_count(os) == count + 1);
     env_unlisten(env, &listener);
+    return fd;
+}
+
+static int connect_on_thread(UNUSED void **state)
+{
+    struct err_text text;
+    memset(received, 0, sizeof received);
+    has_progress = false;
+    close_reason = ERR_NONE;
+    os = os_open(NULL, &text);
+    env = os_env(os);
+    peer = connect_peer();
     return 0;
 }
 
@@ -224,6 +234,89 @@ static void an_incomplete_frame_delays_the_return(void **state)
     assert_string_equal(received, "a");
 }
 
+/* Changes the demand, and lets both connections send a frame after the recall of one of them. */
+static void change_demand(int needed_threads, int other_peer)
+{
+    struct network_threads *all = os->network_threads;
+    size_t count = strlen(received);
+    all->load.needed_threads = needed_threads;
+    all->check_timer.fire(&all->check_timer);
+    assert_int_equal(all->recall_count, 1);
+    RUN_UNTIL(all->conn_count == 1);
+    peer_send("\0\0\0\1a", 5);
+    assert_int_equal(write(other_peer, "\0\0\0\1a", 5), 5);
+    RUN_UNTIL(all->conn_count == 2 && strlen(received) == count + 2);
+    all->check_timer.fire(&all->check_timer);
+    assert_int_equal(all->recall_count, 0);
+}
+
+static void connections_follow_the_number_of_threads(UNUSED void **state)
+{
+    struct network_threads *all = os->network_threads;
+    all->load.needed_threads = 1;
+    int other_peer = connect_peer();
+    assert_int_equal(all->count, 1);
+    change_demand(5, other_peer);
+    assert_int_equal(all->count, 2);
+    assert_int_equal(all->items[1]->conn_count, 1);
+    change_demand(1, other_peer);
+    assert_int_equal(all->items[1]->conn_count, 0);
+    close(other_peer);
+}
+
+static _Atomic int inspected_count;
+
+static void annotate(UNUSED const struct env *unused, struct buf *frame, int bytes)
+{
+    struct arena arena = {0};
+    struct arena *annotation = arena_alloc(&arena, (size_t)bytes);
+    *annotation = arena;
+    frame->annotation = annotation;
+    inspected_count++;
+}
+
+static void annotations_count_as_read_ahead(UNUSED void **state)
+{
+    int other_peer = connect_peer();
+    env_conn_set_inspector(env, conn, annotate, 5000);
+    env_conn_pause(env, conn, true);
+    send_text("x"); /* Its arrival shows that the thread has the inspector. */
+    char byte;
+    RUN_UNTIL(recv(other_peer, &byte, 1, MSG_DONTWAIT) == 1);
+    assert_int_equal(write(other_peer, "\0\0\0\1a", 5), 5);
+    RUN_UNTIL(os->network_threads->read_ahead_bytes > 5000);
+
+    env_conn paused = conn;
+    int third_peer = connect_peer();
+    env_conn_set_inspector(env, conn, annotate, 5000);
+    send_text("x");
+    RUN_UNTIL(recv(third_peer, &byte, 1, MSG_DONTWAIT) == 1);
+    assert_int_equal(write(third_peer, "\0\0\0\1b", 5), 5);
+    RUN_UNTIL(strcmp(received, "b") == 0);
+    assert_int_equal(inspected_count, 1);
+    env_close(env, paused, false);
+    RUN_UNTIL(os->network_threads->read_ahead_bytes == 0);
+    close(other_peer);
+    close(third_peer);
+}
+
+static void the_number_of_threads_follows_their_load(UNUSED void **state)
+{
+    static const struct {
+        int64_t percent_of_a_core;
+        int threads;
+    } periods[] = {{0, 1}, {179, 3}, {181, 4}, {179, 4}, {400, 7}, {100, 3}, {0, 2}};
+    struct loop_load load;
+    struct loop_load_sample at = {0};
+    loop_load_init(&load, 80, at);
+    FOR_EACH(period, periods, sizeof periods / sizeof *periods) {
+        at.now_us += LOOP_LOAD_LEAVE_US;
+        at.network_cpu_us += LOOP_LOAD_LEAVE_US * period->percent_of_a_core / 100;
+        loop_load_end_period(&load, at);
+        assert_int_equal(load.needed_threads, period->threads);
+    }
+}
+
 /* Advances the time by `ms`, with the given percentages of a core in use. */
 static bool is_busy_after(struct loop_load *load, struct loop_load_sample *at, int64_t ms,
                           int64_t loop_percent, int64_t process_percent)
@@ -270,6 +363,9 @@ int main(void)
         ON_THREAD(a_shutdown_during_a_recall_flushes),
         ON_THREAD(undelivered_frames_delay_the_return),
         ON_THREAD(an_incomplete_frame_delays_the_return),
+        ON_THREAD(connections_follow_the_number_of_threads),
+        ON_THREAD(annotations_count_as_read_ahead),
+        cmocka_unit_test(the_number_of_threads_follows_their_load),
         cmocka_unit_test(the_busy_state_has_hysteresis),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
