@@ -18,9 +18,9 @@ struct env_offload {
     int64_t read_ahead_bytes;
 };
 
-/* Examines a frame on a network thread, and may set frame->annotation. Like a job, it must not
- * access event-loop state. The annotation counts towards read_ahead_bytes, and no frame is examined
- * while that limit is reached. */
+/* Examines a frame on a network thread, and may set frame->annotation to a struct arena that is
+ * allocated from itself. Like a job, it must not access event-loop state. The annotation counts
+ * towards read_ahead_bytes, and no frame is examined while that limit is reached. */
 typedef void (*env_frame_inspector)(const struct env *env, struct buf *frame, int argument);
 
 /* Returns the number of cores that the CPU affinity and the cgroup's quota allow at startup. The

@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.threads, pytest.mark.needs('taskset', 'openssl')]
 METADATA = 3
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
 THRESHOLD, OFFLOADED = 'network.threads.min.load.percent', 'barnabas_network_thread_connections'
+CACHE_HITS = 'barnabas_batch_cache_hits_total'
 
 
 def produce_frame(correlation_id, batch, acks=-1, version=3):
@@ -106,6 +107,19 @@ class NetworkThreads(unittest.TestCase):
             self.assertEqual(conn.sock.recv(1), b'')
             broker.wait_log(message)
         self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_the_event_loop_copies_only_small_reads(self):
+        metrics = Endpoint()
+        conn = self.connect(Broker('num.network.threads=1', ALWAYS_OFFLOAD, metrics.setting).start())
+        self.create_topic(conn, 't')
+
+        def is_copied(size):
+            before, batch = metrics.scrape()[CACHE_HITS], record_batch_builder.batch(1, size)
+            offset = conn.produce('t', {0: batch})[0][1]
+            self.assertEqual(conn.fetch('t', 0, offset, 100000)[21:], batch[21:])
+            return metrics.scrape()[CACHE_HITS] > before
+
+        wait_for('a small read from the cache, and a larger one from the file', lambda: is_copied(4000) and not is_copied(16000))
 
     def test_pipelined_requests_keep_their_order(self):
         batches = [record_batch_builder.batch(1, size) for size in (10, 3000, 40000, 20, 300000)] * 40

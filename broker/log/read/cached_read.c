@@ -1,6 +1,7 @@
 /* The part of a read that needs no disk job: locating batches in the log's position cache, and
  * either copying them from the broker's batch cache or confirming that their pages have stayed in
  * memory since the append. Bytes that may have come from the disk are left to a job to check. */
+#include "broker/env/offload.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
@@ -8,6 +9,8 @@
 /* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
  * without such readers therefore soon stops copying its batches. */
 enum { CACHE_CREDIT_BYTES = 4 * BATCH_CACHE_READ_MAX_BYTES };
+/* While network threads call sendfile, a larger read costs the event loop less as a file range. */
+enum { BUSY_COPY_MAX_BYTES = 8 << 10 };
 
 void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache)
 {
@@ -61,6 +64,26 @@ static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t e
     return bytes;
 }
 
+/* Copies the entries [first, end) to read->bytes, or confirms that they can be sent from `file`,
+ * which may be NULL. Returns false if neither is possible. */
+static bool choose_source(struct log *log, struct log_read *read, const struct env_file *file,
+                          size_t first, size_t end, size_t size)
+{
+    const struct batch_position *start = position_cache_at(&log->positions, first);
+    ASSERT(start != NULL);
+    bool prefers_file = file != NULL && size > BUSY_COPY_MAX_BYTES && env_is_offloading(log->env);
+    if (prefers_file &&
+        env_file_stayed_cached(log->env, file, start->position, size, start->appended_ms)) {
+        return true;
+    }
+    if (size <= read->copy_max_bytes && !read->skip_batch_cache && log->dir->batch_cache != NULL) {
+        read->bytes = copy_from_batch_cache(log, first, end, size);
+    }
+    return read->bytes != NULL ||
+           (file != NULL && !prefers_file &&
+            env_file_stayed_cached(log->env, file, start->position, size, start->appended_ms));
+}
+
 bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
                      bool may_send_file, int64_t *limit_offset)
 {
@@ -87,13 +110,8 @@ bool log_read_cached(struct log *log, struct log_read *read, const struct segmen
         *limit_offset = size > 0 ? next_offset : *limit_offset;
         return false;
     }
-    if (size > 0 && size <= read->copy_max_bytes && !read->skip_batch_cache &&
-        log->dir->batch_cache != NULL) {
-        read->bytes = copy_from_batch_cache(log, first, end, size);
-    }
-    if (size > 0 && read->bytes == NULL &&
-        !(may_send_file && env_file_stayed_cached(log->env, segment->file, start->position, size,
-                                                  start->appended_ms))) {
+    if (size > 0 &&
+        !choose_source(log, read, may_send_file ? segment->file : NULL, first, end, size)) {
         return false;
     }
     read->at = start->position;
