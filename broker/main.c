@@ -8,6 +8,7 @@
 #include "broker/env/audit.h"
 #include "broker/log/write/batch_validator.h"
 #include "broker/monitoring.h"
+#include "broker/os/block_statistics.h"
 #include "broker/os/log_output.h"
 #include "broker/os/os.h"
 #include "broker/reload.h"
@@ -87,7 +88,7 @@ static void on_ready(void *ctx, struct broker *broker)
     mem_cache_trim();
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
     broker_record_pauses(broker);
-    self_check_start(broker, inspect_process);
+    self_check_start(broker, inspect_process, block_statistics_read);
 }
 
 static void print_adoption_steps(const struct options *options, const char *cluster_id)

@@ -239,6 +239,11 @@ void api_describe_log_dirs(struct request *request)
             result->account = arena_alloc(&request->arena, sizeof *result->account);
             *result->account =
                 (struct describe_log_dirs_response_account){DISK_ACCOUNT_FIELDS(account)};
+            const struct disk_load *load = disk_monitor_load(api->statistics.disks, i);
+            if (load != NULL) {
+                struct describe_log_dirs_response_load copy = {DISK_LOAD_FIELDS(*load)};
+                result->load = arena_dup(&request->arena, &copy, sizeof copy);
+            }
         }
     }
     sort_requested(request, listing);

@@ -187,9 +187,9 @@
     X(METRIC_LINK_DOWN, "barnabas_replication_link_down", "gauge", "peer, direction",              \
       "1 if the peer does not respond to this broker (outbound), or if its requests no longer "    \
       "arrive (inbound).")                                                                         \
-    X(METRIC_NODE_LINK_DOWN, "barnabas_link_down", "gauge", "peer, role", \
-      "1 if this node cannot open a connection to the peer's broker or controller listener, " \
-      "although the peer is not fenced.") \
+    X(METRIC_NODE_LINK_DOWN, "barnabas_link_down", "gauge", "peer, role",                          \
+      "1 if this node cannot open a connection to the peer's broker or controller listener, "      \
+      "although the peer is not fenced.")                                                          \
     X(METRIC_OVERDUE_FETCHES, "barnabas_replication_overdue_fetches_total", "counter", "",         \
       "Fetch connections that were replaced because the leader responded only on other "           \
       "connections.")                                                                              \
@@ -248,6 +248,8 @@
       "The age of the oldest unfinished file operation in a log directory.")                       \
     X(METRIC_DIR_HUNG, "barnabas_log_dir_hung", "gauge", "path",                                   \
       "1 while a log directory exceeds log.dir.hang.timeout.ms.")                                  \
+    X(METRIC_DIR_AT_LIMIT, "barnabas_log_dir_at_limit", "gauge", "path",                           \
+      "1 while requests queue at the device of a log directory. Absent if that is unknown.")       \
     X(METRIC_JOURNAL_COMMITS, "barnabas_journal_commits_total", "counter", "path",                 \
       "Group commits that went through the write-ahead journal.")                                  \
     X(METRIC_JOURNAL_BYTES, "barnabas_journal_written_bytes_total", "counter", "path",             \

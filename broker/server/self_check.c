@@ -17,7 +17,10 @@ enum { INTERVAL_MS = 5000, REPLICAS_PER_SAMPLE = 4096, MINUTE_MS = 60000, DAY_MS
 struct self_check {
     struct broker *broker;
     struct process_facts (*inspect)(void *ctx);
+    struct disk_counters (*read_disk)(uint64_t volume_id);
     struct env_timer timer;
+    struct env_timer disk_timer;
+    struct disk_monitor disks[NODE_DIRS_MAX + 1];
     int64_t now_ms; /* The monotonic time of the current sample. */
     struct condition_state states[NODE_CONDITION_COUNT];
     int32_t recovery_slot; /* These two are positions in replicas_changes(). */
@@ -138,6 +141,34 @@ static void check_metadata_dir(struct self_check *self, int index)
     }
 }
 
+static void sample_disks(struct env_timer *timer)
+{
+    struct self_check *self = CONTAINER_OF(timer, struct self_check, disk_timer);
+    const struct broker *broker = self->broker;
+    if (!server_is_serving(broker->phase)) {
+        return;
+    }
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        struct disk_sample sample = {.at_ms = env_now_ms(broker->env)};
+        if (!log_dir_failed(broker->dirs[i])) {
+            sample.counters = self->read_disk(log_dir_volume_id(broker->dirs[i]));
+            sample.pending_io_ms = log_dir_pending_io_ms(broker->dirs[i]);
+        }
+        disk_monitor_add(&self->disks[i], &sample);
+    }
+    env_timer_after(broker->env, timer, DISK_SAMPLE_MS);
+}
+
+static void check_load(struct self_check *self, int index)
+{
+    const struct disk_load *load = &self->disks[index].load;
+    if (load->verdict == DISK_AT_LIMIT) {
+        observe(self, NODE_DISK_AT_LIMIT, "%lld requests/s, %s/s and a wait of %.1f ms in %s",
+                (long long)load->requests_per_second, quantity_size(load->bytes_per_second).text,
+                (double)load->wait_us / 1000, log_dir_path(self->broker->dirs[index]));
+    }
+}
+
 static void check_dirs(struct self_check *self)
 {
     const struct broker *broker = self->broker;
@@ -148,6 +179,7 @@ static void check_dirs(struct self_check *self)
             continue;
         }
         check_integrity(self, broker->dirs[i], &self->dirs[i]);
+        check_load(self, i);
         if ((broker->settings->roles & BROKER_ROLE_BROKER) == 0 || i >= broker->dir_count) {
             check_metadata_dir(self, i);
         }
@@ -220,12 +252,16 @@ static void take_sample(struct env_timer *timer)
     env_timer_set(broker->env, timer, self->now_ms + INTERVAL_MS);
 }
 
-void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx))
+void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx),
+                      struct disk_counters (*read_disk)(uint64_t volume_id))
 {
     ASSERT(broker->self_check == NULL && server_is_serving(broker->phase));
     broker->self_check =
-        MEM_NEW(struct self_check, .broker = broker, .inspect = inspect, .timer.fire = take_sample);
+        MEM_NEW(struct self_check, .broker = broker, .inspect = inspect, .timer.fire = take_sample,
+                .read_disk = read_disk, .disk_timer.fire = sample_disks);
     broker->api.statistics.conditions = broker->self_check->states;
+    broker->api.statistics.disks = broker->self_check->disks;
+    sample_disks(&broker->self_check->disk_timer);
     env_timer_set(broker->env, &broker->self_check->timer, env_now_ms(broker->env));
 }
 
@@ -233,7 +269,9 @@ void self_check_stop(struct broker *broker)
 {
     if (broker->self_check != NULL) {
         env_timer_cancel(broker->env, &broker->self_check->timer);
+        env_timer_cancel(broker->env, &broker->self_check->disk_timer);
         broker->api.statistics.conditions = NULL;
+        broker->api.statistics.disks = NULL;
         MEM_FREE_AND_NULL(broker->self_check);
     }
 }

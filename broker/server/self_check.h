@@ -3,7 +3,7 @@
  * broker->api.statistics. No decision of the node depends on them. Event-loop thread only. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "broker/metrics/disk_monitor.h"
 
 struct broker;
 
@@ -15,6 +15,7 @@ struct process_facts {
 };
 
 /* Call this once the node is ready. `inspect` receives the `ctx` of the broker's callbacks. */
-void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx));
+void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx),
+                      struct disk_counters (*read_disk)(uint64_t volume_id));
 /* Does nothing unless the check is running. */
 void self_check_stop(struct broker *broker);

@@ -388,6 +388,16 @@ groups:
             {{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
 
+      - alert: BarnabasDiskAtLimit
+        expr: |
+          avg_over_time(barnabas_log_dir_at_limit[5m]) > 0.5
+        for: 10m
+        labels: {severity: warning, condition: disk_at_limit}
+        annotations:
+          summary: >-
+            The disk of {{ $labels.path }} on {{ $labels.instance }} is at its limit.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskatlimit
+
       - alert: BarnabasFileDescriptorsLow
         expr: |
           process_open_fds / process_max_fds > 60 / 100 and barnabas_ready

@@ -181,7 +181,7 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
 {
     if (r->broker != NULL) {
         int64_t events = s->damage_events;
-        if (!apply_log_dir_statistics(b, r->broker, &s->damage_events) ||
+        if (!apply_log_dir_statistics(p->draft, b, r->broker, &s->damage_events) ||
             events != s->damage_events) {
             p->statistics.changed_parts |= 1u << MODEL_LOG_DIRS;
         }

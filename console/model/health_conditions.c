@@ -856,6 +856,19 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "policies", .unfiltered = true,
         .count = count_exceeded_policies, .describe = describe_exceeded_policies,
         .no_alert = "No single node knows the disk space of a policy's topics."},
+    [MODEL_REASON_DISK_AT_LIMIT] = {
+        .key = "disk_at_limit", .severity = MODEL_HEALTH_WARNING,
+        .what = "disks at their limit",
+        .cause = "requests queue at the device, which delays clients",
+        .advice = "add IOPS, throughput or disks; see 'Sizing a disk' in disks.md",
+        .view = "log-dirs", .unfiltered = true,
+        .alerts[0] = {.name = "BarnabasDiskAtLimit", .duration = MINUTES(HEALTH_SLOW_MINUTES),
+            .expr = "avg_over_time(barnabas_log_dir_at_limit[5m]) > 0.5",
+            .summary = "The disk of {{ $labels.path }} on {{ $labels.instance }} is at its limit.",
+            .runbook = "`barnabas cluster check` shows the device's requests and bytes per second. "
+                "Compare them with the volume's limits, and raise the one that is reached; see "
+                "[Sizing a disk](disks.md#sizing-a-disk). If a reassignment is running, slow it "
+                "down with `barnabas cluster throttle RATE`."}},
     [MODEL_REASON_FILE_DESCRIPTORS] = {
         .key = "file_descriptors_low", .severity = MODEL_HEALTH_WARNING,
         .what = "file descriptors low",

@@ -142,6 +142,7 @@ enum model_reason_id {
     MODEL_REASON_WRITES_FAIL,
     MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
+    MODEL_REASON_DISK_AT_LIMIT,
     MODEL_REASON_FILE_DESCRIPTORS,
     MODEL_REASON_REMOTE_READS,
     MODEL_REASON_DEAD_LETTERS,
@@ -204,6 +205,7 @@ struct model_dir {
     int content_count;
     struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
     struct disk_account *account;    /* Likewise. Read it with model_dir_account(). */
+    struct disk_load *load;          /* Likewise. */
 };
 
 /* What the loss of some nodes would do, as outage.h predicts it. The numbers count partitions. */

@@ -56,6 +56,7 @@ FAULTS = {
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
     'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
     'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},
+    'DiskAtLimit': {'barnabas_log_dir_at_limit': ('0+0', '1+0')},
     'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
     'RemoteStorageFailing': {'barnabas_remote_storage_failing_seconds{component="object_store"}': ('9+0', '0+60')},
     'TieringFailing': {'barnabas_tiering_failing_partitions{topic="t"}': ('0+0', '1+0'), 'barnabas_remote_storage_failing_seconds': ('0+0', '0+0')},
@@ -191,10 +192,10 @@ class Prometheus(unittest.TestCase):
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels - {'clientid'})  # An alias adds that label.
-        # See test_damage.py, interop/test_client_telemetry.py, broker/test_scrape.c and broker/test_tiered_statistics.c.
+        # See test_damage.py, console/test_disk_limit.py, interop/test_client_telemetry.py, broker/test_scrape.c and broker/test_tiered_statistics.c.
         for name in ('barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag',
                      'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction', 'barnabas_backup_overdue_partitions',
-                     'barnabas_backup_unverified_partitions', 'barnabas_backup_loss_partitions'):
+                     'barnabas_backup_unverified_partitions', 'barnabas_backup_loss_partitions', 'barnabas_log_dir_at_limit'):
             served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
 

@@ -279,6 +279,11 @@ void statistics_begin_broker(struct statistics_call *call)
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);
+        const struct disk_load *load = disk_monitor_load(api->statistics.disks, i);
+        if (load != NULL) {
+            struct describe_statistics_response_load copy = {DISK_LOAD_FIELDS(*load)};
+            out->log_dirs.items[i].load = arena_dup(&request->arena, &copy, sizeof copy);
+        }
     }
     out->remote_storage = api->tier != NULL ? describe_remote_storage(call) : NULL;
     call->response->broker = out;

@@ -3,6 +3,7 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
+#include "broker/metrics/disk_monitor.h"
 #include "broker/metrics/histogram.h"
 #include "common/wire/node_conditions.h"
 
@@ -47,6 +48,7 @@ struct api_statistics {
     int64_t security_version;
     struct loop_probe probe;
     const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
+    const struct disk_monitor *disks;         /* Indexed like the log directories, or NULL. */
     /* The ids of nodes whose clocks are in doubt. The server keeps them up to date. */
     int32_t doubted_clocks[STATISTICS_MAX_CLOCKS];
     int32_t doubted_clock_count;

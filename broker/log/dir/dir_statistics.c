@@ -29,6 +29,11 @@ int64_t log_dir_pending_io_ms(const struct log_dir *dir)
     return now_ms - start_ms;
 }
 
+uint64_t log_dir_volume_id(const struct log_dir *dir)
+{
+    return dir->set_aside.volume_id;
+}
+
 int64_t log_dir_unwritten_bytes(const struct log_dir *dir)
 {
     return dir->appends.unwritten_bytes;

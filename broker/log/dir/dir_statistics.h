@@ -17,5 +17,7 @@ struct log_journal_stats log_dir_journal_stats(const struct log_dir *dir);
 const struct histogram *log_dir_sync_durations(const struct log_dir *dir);
 /* Returns the age of the oldest unfinished write or sync of records, or 0 if there is none. */
 int64_t log_dir_pending_io_ms(const struct log_dir *dir);
+/* Returns env_fs_volume_id() of the directory, as of its opening. */
+uint64_t log_dir_volume_id(const struct log_dir *dir);
 /* Returns the size of the batches that are queued for writing in the directory. */
 int64_t log_dir_unwritten_bytes(const struct log_dir *dir);

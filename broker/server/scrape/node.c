@@ -222,6 +222,10 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
         samples_add_real(out, METRIC_DIR_STALL, labels,
                          (double)hung_disks_stall_ms(broker, i) / 1000);
         samples_add(out, METRIC_DIR_HUNG, labels, hung_disks_has_dir(broker, i));
+        const struct disk_load *load = disk_monitor_load(broker->api.statistics.disks, i);
+        if (load != NULL && load->verdict != DISK_VERDICT_UNKNOWN) {
+            samples_add(out, METRIC_DIR_AT_LIMIT, labels, load->verdict == DISK_AT_LIMIT);
+        }
         add_account(dir_account_of(broker->dirs[i]), labels, out);
     }
     samples_add(out, METRIC_OFFLINE_DIRS, NULL, offline);

@@ -57,3 +57,8 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       waiting_bytes int64 2-
       growth_bytes_per_hour int64 2-
       volume int64 2-
+    load load 2- null 2- tag 10460 2- default null ignorable  # See common/base/disk_load.h. Null without block statistics.
+      verdict int8 2-
+      requests_per_second int64 2-
+      bytes_per_second int64 2-
+      wait_us int64 2-

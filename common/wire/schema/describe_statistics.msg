@@ -80,6 +80,11 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         waiting_bytes int64 0-
         growth_bytes_per_hour int64 0-
         volume int64 0-
+      load load 0- null 0- tag 10460 0- default null ignorable  # See common/base/disk_load.h. Null without block statistics.
+        verdict int8 0-
+        requests_per_second int64 0-
+        bytes_per_second int64 0-
+        wait_us int64 0-
     remote_storage remote_storage 0- null 0- tag 0 0- default null  # Null without tiered storage.
       # The uptime_ms since which the object store, or __remote_log_metadata, has failed, or -1.
       failing_since_ms int64 0-

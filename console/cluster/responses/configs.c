@@ -330,6 +330,9 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
         to->account = arena_alloc(&draft->arena, sizeof *to->account);
         *to->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
     }
+    if (dir->load != NULL) {
+        model_dir_set_load(draft, to, (struct disk_load){DISK_LOAD_FIELDS(*dir->load)});
+    }
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
         FOR_EACH_ITEM(p, dir->topics.items[i].partitions) {

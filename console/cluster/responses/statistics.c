@@ -116,7 +116,7 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
     return complete;
 }
 
-bool apply_log_dir_statistics(struct model_broker *broker,
+bool apply_log_dir_statistics(struct model *draft, struct model_broker *broker,
                               const struct describe_statistics_response_broker *from,
                               int64_t *damage_events)
 {
@@ -132,6 +132,10 @@ bool apply_log_dir_statistics(struct model_broker *broker,
         if (same && d->error == NULL) {
             same = d->total_bytes == model_or_unknown(dir->total_bytes) && d->future == 0;
             d->usable_bytes = model_or_unknown(dir->usable_bytes);
+            d->load = NULL;
+            if (dir->load != NULL) {
+                model_dir_set_load(draft, d, (struct disk_load){DISK_LOAD_FIELDS(*dir->load)});
+            }
             if (d->account != NULL && dir->account != NULL) {
                 *d->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
             }

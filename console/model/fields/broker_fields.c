@@ -161,6 +161,21 @@ static struct field_table account_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct disk_load
+static const char *const disk_verdict_names[] = {"unknown", "below_limit", "at_limit"};
+GETTER(get_load_verdict, disk_verdict_names[(uint8_t)it->verdict])
+static struct field_table load_fields = TABLE(
+    {1, AT(verdict), FIELD_BOUNDED, .max = DISK_AT_LIMIT, .get = get_load_verdict,
+        JSON("load.verdict", TEXT, "`at_limit`, `below_limit` or `unknown`")},
+    {2, AT(requests_per_second), FIELD_QUANTITY,
+        JSON("load.requests_per_second", COUNT, "Reads and writes of all processes")},
+    {3, AT(bytes_per_second), FIELD_QUANTITY,
+        JSON("load.bytes_per_second", BYTE_RATE, "Their size")},
+    {4, AT(wait_us), FIELD_QUANTITY,
+        JSON("load.wait_us", MICROSECONDS, "Their mean time, including the queue")},
+);
+#undef OWNER
+
 static struct field_value get_dir_other(const struct field_source *at)
 {
     struct disk_account account = model_dir_account(at->item);
@@ -202,6 +217,8 @@ struct field_table dir_fields = TABLE(
         OUTPUT("full_in_ms", ESTIMATE, "full in", "Time until the disk is full, if within a year")},
     {20, AT(account), FIELD_OPTIONAL, .of = &account_fields,
         JSON("account", SECTION, "The whole disk; `null` for Apache Kafka and release 0.10.0")},
+    {21, AT(load), FIELD_OPTIONAL, .of = &load_fields,
+        JSON("load", SECTION, "The device in the last 10 s; also `null` without block statistics")},
     {0, LIST(contents, content_count), .of = &dir_replica_fields},
 );
 #undef OWNER

@@ -89,6 +89,19 @@ static void repaired_value(const struct row *row, struct cell *c)
     c->style = c->number > 0 ? STYLE_WARNING : STYLE_NORMAL;
 }
 
+static bool is_at_limit(const struct model_dir *d)
+{
+    return d->load != NULL && d->load->verdict == DISK_AT_LIMIT;
+}
+
+static const char *problem_of(const struct model_dir *d)
+{
+    return d->usable_bytes == 0   ? "full"
+           : count_damaged(d) > 0 ? "damaged"
+           : is_at_limit(d)       ? "at its limit"
+                                  : NULL;
+}
+
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_dir *d = row->item;
@@ -103,13 +116,13 @@ static void state_value(const struct row *row, struct cell *c)
         cell_styled(c, STYLE_WARNING, "no space for a copy");
         return;
     }
-    cell_text(c, d->error != NULL ? d->error
-                 : full           ? (d->cordoned ? "full, cordoned" : "full")
-                 : damaged        ? (d->cordoned ? "damaged, cordoned" : "damaged")
-                 : d->cordoned    ? "cordoned"
-                                  : "ok");
+    const char *problem = problem_of(d);
+    cell_text(c, d->error != NULL  ? d->error
+                 : problem != NULL ? TEXT_FORMAT("%s%s", problem, d->cordoned ? ", cordoned" : "")
+                 : d->cordoned     ? "cordoned"
+                                   : "ok");
     c->style = d->error != NULL || full || damaged ? STYLE_CRITICAL
-               : d->cordoned                       ? STYLE_WARNING
+               : d->cordoned || problem != NULL    ? STYLE_WARNING
                                                    : STYLE_GOOD;
 }
 
@@ -152,6 +165,19 @@ static void load(struct view *v)
     }
 }
 
+static void describe_load(const struct model_dir *d, struct view_head *out)
+{
+    static const char *const verdicts[] = {"limit unknown", "no lasting queue", "at its limit"};
+    if (d->load == NULL) {
+        HEAD_LINE(out, STYLE_NORMAL, "load unknown: the broker reports no block statistics");
+        return;
+    }
+    HEAD_LINE(out, is_at_limit(d) ? STYLE_WARNING : STYLE_NORMAL,
+              "load %s requests/s, %s/s, wait %.1f ms: %s",
+              TEXT_NUMBER(d->load->requests_per_second), TEXT_SIZE(d->load->bytes_per_second),
+              (double)d->load->wait_us / 1000, verdicts[(uint8_t)d->load->verdict]);
+}
+
 static void details(UNUSED const struct view *v, const struct row *row, struct view_head *out)
 {
     const struct model_dir *d = row != NULL ? row->item : NULL;
@@ -166,6 +192,7 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
               TEXT_SIZE(disk_account_other_bytes(&a)), TEXT_SIZE(a.set_aside_bytes));
     HEAD_LINE(out, STYLE_NORMAL, "%s reclaimable (r) and %s free, of which %s promised (+)",
               TEXT_SIZE(a.reclaimable_bytes), TEXT_SIZE(a.free_bytes), TEXT_SIZE(a.promised_bytes));
+    describe_load(d, out);
     if (a.waiting_bytes > 0) {
         HEAD_LINE(out, STYLE_WARNING, "moves or restores of %s wait for space",
                   TEXT_SIZE(a.waiting_bytes));
@@ -174,7 +201,8 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
 
 DEFINE_ROW_TEST(has_problem, struct model_dir,
                 it->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, it) ||
-                    model_reason_of_dir(MODEL_REASON_SPACE_WAIT, it) || count_damaged(it) > 0)
+                    model_reason_of_dir(MODEL_REASON_SPACE_WAIT, it) || count_damaged(it) > 0 ||
+                    is_at_limit(it))
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
