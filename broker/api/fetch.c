@@ -149,7 +149,9 @@ static void attach(struct fetch *fetch)
     struct fetch_set *set = fetch->set;
     ASSERT(set->fetch == NULL);
     set->fetch = fetch;
-    set->window.limit_bytes = MAX(((const struct fetch_request *)request->body)->max_bytes, 1);
+    const struct fetch_request *body = request->body;
+    set->window.limit_bytes = MAX(body->max_bytes, 1);
+    set->window.partition_max_responses = body->partition_max_responses;
     /* A request without partitions, such as one that closes a session, does not wait. */
     bool has_partitions = fetch_set_count(set) > 0 || set->is_pipelined;
     bool has_backlog = fetch_follower_queue_rechecks(request, set);
@@ -244,6 +246,8 @@ static void respond(struct fetch *fetch)
     if (set->is_pipelined) {
         ASSERT(set->applied_sequence >= fetch->sequence);
         response->later_requests = (int32_t)(set->applied_sequence - fetch->sequence);
+        response->waited_ms =
+            (int32_t)MIN(env_now_ms(request->api->env) - request->arrived_ms, INT32_MAX);
     }
     detach(fetch, true);
     attach_next(set);

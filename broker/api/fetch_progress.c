@@ -2,6 +2,8 @@
 
 /* Further responses extend the last entry, which only frees their bytes later. */
 enum { INFLIGHTS_MAX = 16 };
+/* Collecting more records than this saves nothing. */
+enum { LARGE_BYTES = 256 << 10 };
 
 struct inflights {
     int64_t bytes;
@@ -71,7 +73,9 @@ void fetch_progress_send(struct fetch_progress *progress, struct fetch_window *w
     sent->bytes += bytes;
     window->in_flight_bytes += bytes;
     progress->next_offset = next_offset;
-    if (progress->state == PROGRESS_PROBING) {
+    bool collects = window->partition_max_responses > 0 &&
+                    sent->count >= window->partition_max_responses && bytes < LARGE_BYTES;
+    if (progress->state == PROGRESS_PROBING || collects) {
         progress->state = PROGRESS_PROBE_SENT;
     }
 }

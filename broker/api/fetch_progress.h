@@ -18,6 +18,9 @@ enum progress_state {
 struct fetch_window {
     int64_t limit_bytes;
     int64_t in_flight_bytes; /* Sent, and not yet reported as stored. */
+    /* With this many small responses in flight, a partition collects records until the next
+     * acknowledgement, as in Nagle's algorithm. 0 means no limit. */
+    int32_t partition_max_responses;
 };
 
 /* Zero-initialize it, and end with fetch_progress_reset(). */

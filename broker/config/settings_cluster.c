@@ -178,7 +178,7 @@ const struct setting_def table_cluster[] = {
         "replica.fetch.max.bytes", INT, "1048576", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
         "The maximum number of bytes per partition that a follower requests in one Fetch request."),
     NUMBER("replica.fetch.max.in.flight", INT, "16", 1, 32, "", IMPLEMENTED, OURS | UNLISTED,
-           "The number of Fetch requests that a busy follower keeps in flight on each connection "
+           "The most Fetch responses that a follower requests in advance on each connection "
            "to a Barnabas leader. With 1, it waits for each response and its sync, as it does for "
            "an Apache Kafka leader."),
     NUMBER("replica.fetch.min.bytes", INT, "1", 0, 0, "bytes", IMPLEMENTED, 0,

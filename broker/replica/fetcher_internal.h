@@ -9,7 +9,8 @@ struct fetch_call {
     struct fetcher *fetcher;
     struct list node; /* Entry in fetcher->calls. */
     int64_t sequence; /* Counts the fetcher's requests. */
-    int64_t due_ms;   /* When the request's max_wait_ms ends. */
+    int64_t sent_ms;
+    int64_t due_ms; /* When the request's max_wait_ms ends. */
     struct rpc_call rpc;
     struct arena arena; /* Owns the memory of the request. */
 };
@@ -43,11 +44,14 @@ struct fetcher {
     struct list calls;
     int32_t call_count;
     int32_t wanted_call_count;
+    int32_t request_interval_ms;
     struct fetch_call *superseded; /* May be NULL. It is not in `calls`. */
     int64_t sent_sequence;
     int64_t applied_sequence; /* The last request that the leader's latest response reflects. */
     int64_t sent_ms;
     int64_t responded_ms;
+    int32_t round_trip_ms; /* The shortest recent one, which excludes the time in queues. */
+    int64_t round_trip_expires_ms;
     int32_t overdue_doublings;
     int32_t failures;
     int64_t retry_at_ms;
@@ -68,6 +72,6 @@ int64_t fetcher_session_review(struct fetcher *fetcher);
 /* Lists the reviewed and the forgotten partitions in `request`, whose memory `call` owns. May lower
  * *wake_ms, the time by which the leader should respond. */
 void fetcher_session_fill(struct fetch_call *call, struct fetch_request *request, int64_t *wake_ms);
-/* Passes the partitions of a successful response to their followers. Returns true if the response
- * has records. */
-bool fetcher_session_apply(const struct fetch_call *call, const struct client_result *result);
+/* Passes the partitions of a successful response to their followers. Returns how many of them
+ * have records. */
+int32_t fetcher_session_apply(const struct fetch_call *call, const struct client_result *result);

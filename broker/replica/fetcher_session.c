@@ -170,17 +170,17 @@ static void handle_partition(const struct fetch_call *call, const struct uuid *t
     }
 }
 
-bool fetcher_session_apply(const struct fetch_call *call, const struct client_result *result)
+int32_t fetcher_session_apply(const struct fetch_call *call, const struct client_result *result)
 {
     const struct fetch_response *response = result->response;
-    bool has_records = false;
+    int32_t count = 0;
     FOR_EACH_ITEM(topic, response->responses) {
         FOR_EACH_ITEM(part, topic->partitions) {
-            has_records |= part->records.size > 0;
+            count += part->records.size > 0;
             handle_partition(call, &topic->topic_id, part, result->frame);
         }
     }
-    return has_records;
+    return count;
 }
 
 static bool is_unchanged_in_session(const struct replica *replica)

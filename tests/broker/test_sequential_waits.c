@@ -154,6 +154,7 @@ static void measure(enum slow_part slow, const char *setting, struct load *loads
         prepare_load(t, load, &arena);
     }
     set_latencies(t, slow);
+    brokers_run(t, 3000); /* The followers measure the new round trip. */
     run_loads(t, loads, count, WARM_UP_WAITS);
     run_loads(t, loads, count, MEASURED_WAITS);
     FOR_EACH(load, loads, count) {
