@@ -30,19 +30,25 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
     if ((int64_t)size > s->size - s->at) {
         size = (size_t)(s->size - s->at);
     }
+    /* The buffer often ends with the first part of the wanted bytes. */
+    int64_t end = s->chunk_at + (int64_t)s->chunk_size;
+    size_t kept = s->at >= s->chunk_at && s->at < end ? (size_t)(end - s->at) : 0;
+    if (kept > 0) {
+        memmove(s->chunk, s->chunk + (s->at - s->chunk_at), kept);
+    }
     if (size > s->chunk_capacity) {
-        mem_free(s->chunk);
-        s->chunk = mem_alloc(size);
+        s->chunk = mem_realloc(s->chunk, size);
         s->chunk_capacity = size;
     }
-    s->chunk_at = s->at;
-    s->chunk_size = 0;
-    enum err e = env_fs_read(s->fs, s->file, s->chunk, size, s->at, &s->chunk_size, text);
+    size_t got = 0;
+    int64_t from = s->at + (int64_t)kept;
+    enum err e = env_fs_read(s->fs, s->file, s->chunk + kept, size - kept, from, &got, text);
     if (e == ERR_IO && size > want) {
         /* The unreadable sector may lie in the bytes that were only read ahead. */
-        e = env_fs_read(s->fs, s->file, s->chunk, want, s->at, &s->chunk_size, text);
+        e = env_fs_read(s->fs, s->file, s->chunk + kept, want - kept, from, &got, text);
     }
-    s->chunk_size = e == ERR_NONE ? s->chunk_size : 0;
+    s->chunk_at = s->at;
+    s->chunk_size = e == ERR_NONE ? kept + got : 0;
     if (e == ERR_NONE && s->chunk_size < want) {
         return ERR_FAIL(text, ERR_CORRUPT, "the file has only %lld bytes, expected %lld",
                         (long long)(s->chunk_at + (int64_t)s->chunk_size), (long long)s->size);
