@@ -2,6 +2,8 @@
  * within those ranges, until all have their maximum or seven eighths of the limit are assigned. */
 #include "broker/config/memory_plan.h"
 
+#include "broker/config/disk_threads.h"
+
 #define PART_SIZE_SETTING "rsm.config.storage.s3.multipart.upload.part.size"
 
 enum { KIB = 1 << 10, MIB = 1 << 20, POOL_THREADS_MAX = 128, REPLICA_FETCHERS_MAX = 16 };
@@ -35,6 +37,9 @@ static const struct planned_spec {
     [PLANNED_JOURNAL] = {"journal and disk buffers", PER_LOG_DIR, 2, 1, 2 * MIB, .max = 16 * MIB},
     [PLANNED_DECOMPRESSION] = {"decompression", ON_BROKER, 4, 1, 2 * MIB, .max = 128 * MIB},
     [PLANNED_CLIENTS] = {"clients", 0, 96, 1, 4 * MIB, .setting = "client.memory.max.bytes"},
+    /* Each unit allows three reads at once, and a read holds one batch at a time. */
+    [PLANNED_IO_THREADS] = {"log reads", ON_BROKER | PER_LOG_DIR | IS_CEILING, 4, 2 * MIB, 1,
+                            .setting = "num.io.threads"},
     /* malloc and the cache of small blocks together keep twice as much as the pool of buffers. */
     [PLANNED_FREE_BUFFERS] = {"free buffers", AT_START, 8, 3, 256 * KIB, .max = 32 * MIB},
     /* Administrators may fill the backlog twice over. */
@@ -126,6 +131,14 @@ static int64_t parse_valid_number(const struct setting_def *def, const char *tex
     return number;
 }
 
+static int64_t planned_count_max(const struct broker_settings *bs, enum planned_item item)
+{
+    if (item == PLANNED_IO_THREADS) {
+        return DISK_THREADS_UNITS_MAX / (int64_t)MAX(bs->log_dirs.count, 1U);
+    }
+    return PLANNED_SPECS[item].flags & IS_COUNT ? POOL_THREADS_MAX : INT64_MAX;
+}
+
 static struct planned_range planned_range_of(const struct broker_settings *bs,
                                              const struct memory_plan *plan, enum planned_item item,
                                              enum plan_mode mode)
@@ -154,9 +167,8 @@ static struct planned_range planned_range_of(const struct broker_settings *bs,
         range.min /= memory_plan_replica_fetchers(bs);
     } else if (item == PLANNED_LARGEST_REQUEST) {
         range.min = MAX(limit / 4, settings_long(bs->values, "message.max.bytes") + MIB);
-    } else if (spec->flags & IS_COUNT) {
-        range.max = MIN(range.max, POOL_THREADS_MAX);
     }
+    range.max = MIN(range.max, planned_count_max(bs, item));
     range.max = MIN(range.max, PLAN_MAX_BYTES / MAX(range.unit_bytes, 1));
     bool is_unused = range.unit_bytes == 0 && spec->unit_bytes > 0;
     range.min = is_exact || is_unused ? range.max : MIN(range.min, range.max);

@@ -79,8 +79,10 @@ const struct setting_def table_log[] = {
         "Specifies how long the log cleaner keeps expired tombstones and transaction markers for "
         "a replica that has not compacted up to them. They remain for up to twice this time. A "
         "replica that returns later copies the partition again."),
-    NUMBER("log.cleaner.threads", INT, "1", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "The number of threads that the log cleaner uses."),
+    NUMBER("log.cleaner.threads", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
+           "The number of logs that each log directory compacts at once. They share "
+           "log.cleaner.dedupe.buffer.size and the I/O limit. If this is not set, the broker uses "
+           "one per four CPUs, provided that each gets 64 MiB of that buffer."),
     CHOICE("log.cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, CLUSTER,
            "The policy for removing old records: 'delete' discards segments by age or size, and "
            "'compact' keeps the latest record for each key. Both may be listed."),
@@ -207,8 +209,8 @@ const struct setting_def table_log[] = {
            "The number of partitions of a new topic if the request to create the topic does not "
            "specify it."),
     NUMBER("num.recovery.threads.per.data.dir", INT, "2", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-           "The number of threads per log directory that recover logs at startup, and later roll, "
-           "compact and delete segments. If this is not set, the broker uses one per CPU, from 2 "
+           "The number of threads per log directory that recover logs at startup, and later roll "
+           "and delete segments. If this is not set, the broker uses one per CPU, from 2 "
            "to 8."),
     NUMBER("num.replica.alter.log.dirs.threads", INT, NULL, 0, 0, "", IGNORED, 0,
            "The number of threads that move replicas between log directories."),

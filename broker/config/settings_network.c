@@ -117,9 +117,10 @@ const struct setting_def table_server[] = {
     NUMBER("node.memory.max.bytes", LONG, "0", 0, INT64_MAX, "bytes", IMPLEMENTED, OURS | UNLISTED,
            "The memory to which the node fits its caches and buffers; --check-config prints the "
            "plan. A value of 0 selects the limit of the cgroup, or else the machine's memory."),
-    NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
-           "The number of request handler threads, which Barnabas does not have. Its event loop "
-           "processes requests, and each log directory has its own disk threads."),
+    NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
+           "Limits the disk threads of each log directory, which start on demand. Writes and "
+           "cached reads each get this many, up to the number of CPUs. Syncs and reads from the "
+           "disk each get twice as many. The event loop handles the requests."),
     NUMBER("num.network.threads", INT, "3", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
            "The number of threads that take over socket I/O, TLS, decoding and record validation "
            "while the event loop is busy. If this is not set, the number grows with their load "

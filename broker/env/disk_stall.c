@@ -17,7 +17,7 @@ const char *disk_operation_name(enum disk_operation operation)
 
 void disk_stall_note_operation(struct env_fs *fs, enum disk_operation operation)
 {
-    struct running_job *job = fs->ops->running_job != NULL ? fs->ops->running_job(fs) : NULL;
+    struct running_job *job = running_job_of(fs);
     if (job != NULL) {
         uint64_t count = atomic_load_explicit(&job->operation_count, memory_order_relaxed);
         atomic_store_explicit(&job->operation, operation, memory_order_relaxed);

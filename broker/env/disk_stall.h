@@ -41,12 +41,19 @@ void disk_stalls_sample(struct env *env, int64_t interval_ms,
 struct running_job {
     const char *dir_path;
     enum env_worker worker;
-    /* The job's thread writes the next two fields, and the event loop owns the last two. */
+    /* The job's thread writes the next three fields, and the event loop owns the last two. */
+    bool missed_cache;
     _Atomic enum disk_operation operation;
     _Atomic uint64_t operation_count;
     uint64_t sampled_count;
     int64_t stalled_ms;
 };
+
+/* Returns NULL outside a job. */
+static inline struct running_job *running_job_of(struct env_fs *fs)
+{
+    return fs->ops->running_job != NULL ? fs->ops->running_job(fs) : NULL;
+}
 
 /* Records that the job which owns `fs`, if any, begins an operation. */
 void disk_stall_note_operation(struct env_fs *fs, enum disk_operation operation);

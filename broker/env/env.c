@@ -191,20 +191,18 @@ struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker, c
     return env->ops->queue_open(env, worker, worker == ENV_WORKER_META ? NULL : dir_path);
 }
 
-void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads)
+void env_disk_set_threads(struct env *env, enum env_worker worker, const char *dir_path,
+                          int threads)
 {
-    ASSERT(threads >= 0);
+    ASSERT(worker < ENV_WORKERS && threads >= 0);
     if (env->ops->set_threads != NULL) {
-        env->ops->set_threads(env, ENV_WORKER_BULK, dir_path, threads);
+        env->ops->set_threads(env, worker, dir_path, threads);
     }
 }
 
 void env_set_threads(struct env *env, enum env_worker worker, int threads)
 {
-    ASSERT(worker < ENV_WORKERS && threads >= 0);
-    if (env->ops->set_threads != NULL) {
-        env->ops->set_threads(env, worker, NULL, threads);
-    }
+    env_disk_set_threads(env, worker, NULL, threads);
 }
 
 void env_queue_close(struct env *env, struct env_queue *queue)

@@ -105,16 +105,18 @@ void env_post_cancel(struct env *env, struct env_post *post);
 
 /* Each kind of work has its own thread pool, so that one kind cannot delay another. */
 enum env_worker {
-    ENV_WORKER_META,      /* metadata log and quorum state: append and sync */
-    ENV_WORKER_APPEND,    /* partition appends */
-    ENV_WORKER_COMMIT,    /* fdatasync of partition logs, checkpoints */
-    ENV_WORKER_READ,      /* uncached log reads and offset lookups */
-    ENV_WORKER_BULK,      /* recovery, compaction, deletion and segment rolling */
-    ENV_WORKER_CPU,       /* validation and recompression of produced batches; no file access */
-    ENV_WORKER_HTTP,      /* downloads, which can block for seconds */
-    ENV_WORKER_LIFECYCLE, /* creation, truncation and closing of partition logs */
-    ENV_WORKER_CLIENT,    /* long computations for clients; see struct client_job */
-    ENV_WORKER_JOURNAL,   /* commits through the write-ahead journal */
+    ENV_WORKER_META,        /* metadata log and quorum state: append and sync */
+    ENV_WORKER_APPEND,      /* partition appends */
+    ENV_WORKER_COMMIT,      /* fdatasync of partition logs, checkpoints */
+    ENV_WORKER_READ,        /* uncached log reads and offset lookups */
+    ENV_WORKER_BULK,        /* recovery, deletion and segment rolling */
+    ENV_WORKER_CPU,         /* validation and recompression of produced batches; no file access */
+    ENV_WORKER_HTTP,        /* downloads, which can block for seconds */
+    ENV_WORKER_LIFECYCLE,   /* creation, truncation and closing of partition logs */
+    ENV_WORKER_CLIENT,      /* long computations for clients; see struct client_job */
+    ENV_WORKER_JOURNAL,     /* commits through the write-ahead journal */
+    ENV_WORKER_CACHED_READ, /* log reads from the page cache; see env_fs_missed_cache() */
+    ENV_WORKER_CLEANER,     /* compaction */
     /* Only the next three kinds use the object store, because it can block for minutes. */
     ENV_WORKER_REMOTE_COPY,   /* copies of segments to remote storage */
     ENV_WORKER_REMOTE_READ,   /* reads and lookups in remote segments */
@@ -142,9 +144,10 @@ struct env_queue *env_queue_open(struct env *env, enum env_worker worker);
  * not delay the others. There is only one ENV_WORKER_META pool, whatever the directory. */
 struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker,
                                       const char *dir_path);
-/* Sets the number of the log directory's ENV_WORKER_BULK jobs that may run at once. 0 selects the
+/* Sets the number of the log directory's jobs of one kind that may run at once. 0 selects the
  * default, which depends on the number of CPUs. The simulator chooses its own number. */
-void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads);
+void env_disk_set_threads(struct env *env, enum env_worker worker, const char *dir_path,
+                          int threads);
 /* Does the same for a pool that env_queue_open() uses. Threads start on demand. */
 void env_set_threads(struct env *env, enum env_worker worker, int threads);
 /* Frees the queue, which may be NULL, after its last job has completed. */
@@ -193,6 +196,10 @@ enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_
 /* Reads up to `size` bytes at file position `at`. *got is smaller only at the end of the file. */
 enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
                      size_t *got, struct err_text *text);
+/* In a job of ENV_WORKER_CACHED_READ, a read that would wait for the disk fails with ERR_BUSY, and
+ * so do all later reads. This function then returns true. The job's owner must discard whatever the
+ * job has concluded since, and repeat it as ENV_WORKER_READ. */
+bool env_fs_missed_cache(struct env_fs *fs);
 /* Writes all buffers at file position `at`. After an error, any part of the data may be in the
  * file. */
 enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
@@ -485,6 +492,10 @@ struct env_fs_ops {
                      struct err_text *text);
     enum err (*read)(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
                      size_t *got, struct err_text *text);
+    /* Like `read`, but returns ERR_BUSY instead of waiting for the disk. Needed with running_job.
+     */
+    enum err (*read_cached)(struct env_fs *fs, struct env_file *file, void *to, size_t size,
+                            int64_t at, size_t *got, struct err_text *text);
     enum err (*write)(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
     void (*will_write)(struct env_file *file, int64_t at, int64_t size); /* may be NULL */

@@ -24,7 +24,21 @@ enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t 
 {
     ASSERT(at >= 0);
     disk_stall_note_operation(fs, DISK_READ);
-    return fs->ops->read(fs, file, to, size, at, got, text);
+    struct running_job *job = running_job_of(fs);
+    if (job == NULL || job->worker != ENV_WORKER_CACHED_READ) {
+        return fs->ops->read(fs, file, to, size, at, got, text);
+    }
+    *got = 0;
+    enum err e =
+        job->missed_cache ? ERR_BUSY : fs->ops->read_cached(fs, file, to, size, at, got, text);
+    job->missed_cache = e == ERR_BUSY;
+    return e;
+}
+
+bool env_fs_missed_cache(struct env_fs *fs)
+{
+    const struct running_job *job = running_job_of(fs);
+    return job != NULL && job->missed_cache;
 }
 
 enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,

@@ -53,10 +53,11 @@ struct log_dir *log_dir_open(struct env *env, const char *path, log_dir_opened_f
 /* Like log_dir_open, but without meta.properties it writes nothing and fails with ERR_NOT_FOUND. */
 struct log_dir *log_dir_open_formatted(struct env *env, const char *path, log_dir_opened_fn *opened,
                                        void *ctx);
-/* The log cleaner's config. Each directory compacts one log at a time, the dirtiest first, and only
+/* The log cleaner's config. Each directory compacts its dirtiest logs first, and only
  * below the high watermark (log_set_high_watermark). */
 struct log_cleaner_config {
     bool enabled;                   /* log.cleaner.enable */
+    int threads;                    /* log.cleaner.threads, which share the next two limits */
     int64_t dedupe_buffer_bytes;    /* log.cleaner.dedupe.buffer.size */
     double io_max_bytes_per_second; /* log.cleaner.io.max.bytes.per.second */
     int64_t backoff_ms;             /* log.cleaner.backoff.ms */
@@ -366,7 +367,8 @@ struct log_read {
     struct err_text text;
     /* The remaining fields are private to the log. */
     void *log_task;
-    bool must_copy; /* fetch responses hold too many files open, so copy the data */
+    bool must_copy;    /* fetch responses hold too many files open, so copy the data */
+    bool missed_cache; /* a job has found that the read must wait for the disk */
 };
 
 /* Reads whole batches, starting with the one that contains read->offset. Returns true if the result

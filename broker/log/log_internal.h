@@ -76,7 +76,8 @@ struct log_writer {
 enum log_queue {
     LOG_QUEUE_LIFECYCLE, /* truncation and closing */
     LOG_QUEUE_BULK,      /* segment rolls, deletions and recovery */
-    LOG_QUEUE_READ,
+    LOG_QUEUE_READ,      /* offset lookups, and reads for repairs */
+    LOG_QUEUE_CLEANER,   /* compaction steps, and the saves that must precede a swap */
     LOG_QUEUES
 };
 
@@ -135,6 +136,10 @@ struct log_expiry {
 };
 
 struct log_cleaning {
+    struct log *log;
+    struct list node; /* in dir_cleaner.compactions */
+    struct env_timer step_timer;
+    int64_t map_bytes; /* the compaction's share of log.cleaner.dedupe.buffer.size */
     struct log_claim claim;
     struct log_claim swap_claim;   /* While this is held, the compaction cannot be cancelled. */
     bool running;                  /* A worker thread is running a step. */

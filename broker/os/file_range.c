@@ -18,6 +18,7 @@ struct os_file_range {
     int64_t window_end;
     int64_t rechecked_ms;
     struct env_job job;
+    bool missed_cache;
     struct net_wait *wait;
 };
 
@@ -46,7 +47,8 @@ static void recheck_run(struct env_job *job, struct env_fs *fs)
         part->validation.recheck != NULL
             ? part->validation.recheck(fs, part, range->window_at, range->window_end, &text)
             : load_window(range, fs, &text);
-    if (e != ERR_NONE) {
+    range->missed_cache = env_fs_missed_cache(fs);
+    if (e != ERR_NONE && !range->missed_cache) {
         err_wrap(&text, "cannot send from %s", os_file_path(part->file));
         net_wait_set_error(range->wait, e, text.text);
     }
@@ -55,6 +57,10 @@ static void recheck_run(struct env_job *job, struct env_fs *fs)
 static void recheck_done(struct env_job *job)
 {
     struct os_file_range *range = CONTAINER_OF(job, struct os_file_range, job);
+    if (range->missed_cache) {
+        os_file_job_submit(os_of_file(range->part.file), range->part.file, ENV_WORKER_READ, job);
+        return;
+    }
     os_prefetch_done(os_of_file(range->part.file), range->wait);
     range_unref(range);
 }
@@ -79,7 +85,8 @@ bool os_file_range_needs_job(struct os_file_range *range, int64_t at, size_t siz
 void os_file_range_submit_job(struct os_file_range *range)
 {
     range->job = (struct env_job){.run = recheck_run, .done = recheck_done};
-    os_file_job_submit(os_of_file(range->part.file), range->part.file, &range->job);
+    os_file_job_submit(os_of_file(range->part.file), range->part.file, ENV_WORKER_CACHED_READ,
+                       &range->job);
 }
 
 static bool prefetch(void *range, int64_t at, size_t size, struct net_wait *wait)

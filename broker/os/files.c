@@ -122,7 +122,7 @@ static void file_close(struct env_file *file)
     f->close = (struct env_job){.run = close_run, .done = close_done};
     if (os_on_event_loop(os) && !os->drained &&
         (f->written_us != 0 || stat_briefly(f).stx_nlink == 0)) {
-        os_file_job_submit(os, file, &f->close);
+        os_file_job_submit(os, file, ENV_WORKER_READ, &f->close);
         return;
     }
     close_run(&f->close, &os->fs);
@@ -234,6 +234,21 @@ static enum err fs_read(UNUSED struct env_fs *fs, struct env_file *file, void *t
     enum err e = read_all(f, to, size, at, got, text);
     os_page_load_end(loads);
     return e;
+}
+
+static enum err fs_read_cached(UNUSED struct env_fs *fs, struct env_file *file, void *to,
+                               size_t size, int64_t at, size_t *got, struct err_text *text)
+{
+    const struct os_file *f = os_file(file);
+    ASSERT(f->direct == NULL);
+    if (size > 0 && !os_file_loaded(file, at, size)) {
+        /* The missing pages may lie beyond the end of the file. */
+        int64_t left = (int64_t)stat_briefly(f).stx_size - at;
+        if (left <= 0 || left >= (int64_t)size || !os_file_loaded(file, at, (size_t)left)) {
+            return ERR_BUSY;
+        }
+    }
+    return read_all(f, to, size, at, got, text);
 }
 
 static enum err write_all(const struct os_file *f, struct iovec *iov, int count, int64_t *at,
@@ -573,6 +588,7 @@ const struct env_fs_ops os_fs_ops = {
     .running_job = os_running_job,
     .open = fs_open,
     .read = fs_read,
+    .read_cached = fs_read_cached,
     .write = fs_write,
     .will_write = fs_will_write,
     .evict = fs_evict,

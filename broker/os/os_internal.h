@@ -192,9 +192,10 @@ struct running_job *os_running_job(struct env_fs *fs);
 void os_each_running_job(struct env *env, void (*each)(void *ctx, struct running_job *job),
                          void *ctx);
 void os_job_complete(struct os *os, struct env_job *job); /* Calls `done`. Event loop only. */
-/* Submits a job to the read threads of the log directory that contains `file`. Such jobs run in
+/* Submits a job to the threads of the log directory that contains `file`. Such jobs run in
  * parallel. */
-void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job);
+void os_file_job_submit(struct os *os, const struct env_file *file, enum env_worker worker,
+                        struct env_job *job);
 void os_set_threads(struct env *env, enum env_worker worker, const char *dir_path, int threads);
 struct env_queue *os_pool_queue_open(struct os_thread_pool *pool);
 struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path);
@@ -227,9 +228,11 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
  * new directory. */
 void os_sync_forget(struct env_fs *fs, const struct stat *st);
 
-/* Returns true if the range is known to be in the page cache. These four are thread-safe. */
+/* Returns true if the range is known to be in the page cache. These five are thread-safe. */
 bool os_file_resident(const struct env_file *file, int64_t at, size_t size);
 bool os_file_stayed_cached(const struct env_file *file, int64_t at, size_t size, int64_t since_ms);
+/* Returns true if the range is resident, and no readahead of it is still in progress. */
+bool os_file_loaded(const struct env_file *file, int64_t at, size_t size);
 /* Call these around a system call that reads the range through the page cache. The first returns
  * NULL if the range is cached, and the second accepts NULL. */
 struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size);

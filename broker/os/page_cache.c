@@ -74,6 +74,19 @@ bool os_file_resident(const struct env_file *file, int64_t at, size_t size)
     return is_resident(os_file_fd(file), at, size, false);
 }
 
+bool os_file_loaded(const struct env_file *file, int64_t at, size_t size)
+{
+    int fd = os_file_fd(file);
+    int64_t page = sysconf(_SC_PAGESIZE);
+    int64_t last = at + (int64_t)size - 1;
+    /* cachestat also counts the pages that the disk has yet to fill. The probe of the last byte
+     * detects those, but also fails while XFS has locked the file for a write, so mincore decides.
+     */
+    return is_resident(fd, at, size, false) &&
+           (reads_at_once(fd, last) || errno != EAGAIN ||
+            all_in_core(fd, last - last % page, 1, (size_t)page));
+}
+
 struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size)
 {
     return size == 0 || is_resident(os_file_fd(file), at, size, true) ? NULL

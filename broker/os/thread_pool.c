@@ -52,7 +52,7 @@ enum { STORE_DESCRIPTORS = 5 };
 
 static const struct {
     const char *name;
-    unsigned size; /* The number of threads, or 0 for one per CPU. */
+    unsigned size; /* The default number of threads, or 0 for one per CPU. */
     int64_t inline_max_us;
     int niceness;    /* Added to the threads' nice value. */
     int descriptors; /* What each thread keeps open, and so takes from the connections' share. */
@@ -69,6 +69,8 @@ static const struct {
     /* One client can keep these threads busy, so they give way to the event loop and the disks. */
     [ENV_WORKER_CLIENT] = {"client", 0, 0, 10, 0},
     [ENV_WORKER_JOURNAL] = {"wal", 1, 700, 0, 0},
+    [ENV_WORKER_CACHED_READ] = {"cached", 0, 0, 0, 0},
+    [ENV_WORKER_CLEANER] = {"clean", 1, 0, 0, 0},
     /* Checksums and TLS for old data also give way. The settings give these pools their sizes. */
     [ENV_WORKER_REMOTE_COPY] = {"upload", 0, 0, 10, STORE_DESCRIPTORS},
     [ENV_WORKER_REMOTE_READ] = {"remote", 0, 0, 5, STORE_DESCRIPTORS},
@@ -426,7 +428,8 @@ void os_set_threads(struct env *env, enum env_worker worker, const char *dir_pat
     }
 }
 
-void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job)
+void os_file_job_submit(struct os *os, const struct env_file *file, enum env_worker worker,
+                        struct env_job *job)
 {
     const char *path = os_file_path(file);
     struct os_thread_pool *pools = os->pools;
@@ -438,7 +441,7 @@ void os_file_job_submit(struct os *os, const struct env_file *file, struct env_j
             pools = disk->pools;
         }
     }
-    struct env_queue *queue = os_pool_queue_open(&pools[ENV_WORKER_READ]);
+    struct env_queue *queue = os_pool_queue_open(&pools[worker]);
     env_job_submit(&os->env, queue, job);
     env_queue_close(&os->env, queue);
 }

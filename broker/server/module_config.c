@@ -1,6 +1,8 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 #include "broker/config/cordoned_dirs.h"
+#include "broker/config/disk_threads.h"
 #include "broker/config/memory_plan.h"
+#include "broker/env/offload.h"
 #include "broker/config/resource_config.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/tiered_topic_config.h"
@@ -136,25 +138,18 @@ bool module_config_dir_is_cordoned(void *ctx, const struct log_dir *dir)
     return cordoned_dirs_contain(broker->settings, log_dir_path(dir));
 }
 
-static struct log_cleaner_config cleaner_settings(const struct broker *broker)
+static struct log_cleaner_config cleaner_settings(const struct broker *broker,
+                                                  const struct disk_threads *threads)
 {
     const struct settings *values = broker->settings->values;
     return (struct log_cleaner_config){
         .enabled = settings_bool(values, "log.cleaner.enable"),
-        .dedupe_buffer_bytes = memory_plan_value(broker->settings, PLANNED_COMPACTION_MAP),
+        .threads = threads->cleaners,
+        .dedupe_buffer_bytes = threads->cleaner_map_bytes,
         .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
         .backoff_ms = settings_long(values, "log.cleaner.backoff.ms"),
         .replica_timeout_ms = settings_long(values, "log.cleaner.replica.timeout.ms"),
     };
-}
-
-/* Returns 0 if the operator has not chosen a number. */
-static int recovery_threads(const struct settings *values)
-{
-    static const char name[] = "num.recovery.threads.per.data.dir";
-    struct setting_info info;
-    bool overridden = settings_info_of(values, name, &info) && info.effective_text != info.text;
-    return overridden || settings_is_set(values, name) ? settings_int(values, name) : 0;
 }
 
 void module_config_apply_memory(const struct broker *broker)
@@ -170,7 +165,16 @@ void module_config_apply_memory(const struct broker *broker)
 
 void module_config_apply_log_dir(const struct broker *broker, struct log_dir *dir)
 {
-    struct log_cleaner_config cleaner = cleaner_settings(broker);
+    struct env *env = broker->env;
+    const char *path = log_dir_path(dir);
+    struct disk_threads threads =
+        disk_threads_plan(broker->settings, env_usable_cores(env), env_segment_files_max(env));
+    env_disk_set_threads(env, ENV_WORKER_APPEND, path, threads.writers);
+    env_disk_set_threads(env, ENV_WORKER_COMMIT, path, threads.syncers);
+    env_disk_set_threads(env, ENV_WORKER_CACHED_READ, path, threads.cached_readers);
+    env_disk_set_threads(env, ENV_WORKER_READ, path, threads.disk_readers);
+    env_disk_set_threads(env, ENV_WORKER_BULK, path, threads.bulk);
+    struct log_cleaner_config cleaner = cleaner_settings(broker, &threads);
     log_dir_configure_cleaner(dir, &cleaner);
     if (broker->phase == BROKER_RUNNING) {
         const struct settings *values = broker->settings->values;
@@ -179,8 +183,6 @@ void module_config_apply_log_dir(const struct broker *broker, struct log_dir *di
             .pause_ms = settings_long(values, "log.scrubber.backoff.ms")};
         log_dir_configure_scrubber(dir, &scrubber);
     }
-    env_disk_set_bulk_threads(broker->env, log_dir_path(dir),
-                              recovery_threads(broker->settings->values));
 }
 
 int32_t module_config_positive(const struct settings *values, const char *name)

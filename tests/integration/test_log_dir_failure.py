@@ -260,12 +260,36 @@ class HungDisk(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(12) as pool:
             writes = [pool.submit(produce, p) for p in hung]
             reads = [pool.submit(fetch, p) for p in hung]
-            wait('the read threads hang', lambda: b.thread_count('bnb-read-1') >= 2, b.log)
+            wait('the read threads hang', lambda: b.thread_count('bnb-read-1') + b.thread_count('bnb-cached-1') >= 2, b.log)
             self.assertEqual([(produce(p), fetch(p)) for p in healthy], [((NONE, 2), len(batch))] * 6)
             self.assertFalse(any(future.done() for future in writes + reads))
             b.repair()
             self.assertEqual([future.result() for future in writes + reads], [(NONE, 2)] * 6 + [len(batch)] * 6)
         self.assertEqual(b.stop(), 0)
+
+    def test_number_of_io_threads(self):
+        b = HangingDirs('num.io.threads=1', 'log.dir.hang.timeout.ms=0').start()
+        self.addCleanup(b.close)
+        batch = record_batch_builder.batch(1, 100)
+
+        def fetch(partition):
+            with Conn(b.address) as conn:
+                return len(conn.fetch('t', partition, 0, len(batch)))
+
+        with Conn(b.address) as conn, concurrent.futures.ThreadPoolExecutor(4) as pool:
+            self.assertEqual(conn.create_topic('t', 2, 1), 0)
+            for p in range(2):
+                wait('the partition accepts records', lambda: conn.produce('t', {p: batch})[p] == (NONE, 0), b.log)
+            partition = next(p for p in range(2) if b.dir_index('t-%d' % p) == 1)
+            wait('reads need a job', lambda: fetch(partition) and b.thread_count('bnb-cached-1') == 1, b.log)
+            b.break_dir(1)
+            reads = [pool.submit(fetch, partition) for _ in range(4)]
+            self.assertFalse(concurrent.futures.wait(reads, timeout=0.3).done)
+            self.assertEqual(b.thread_count('bnb-cached-1'), 1)
+            self.assertEqual(conn.set_broker_config('', 'num.io.threads', '2'), 0)
+            wait('a waiting read gets a second thread', lambda: b.thread_count('bnb-cached-1') == 2, b.log)
+            b.repair()
+            self.assertEqual([future.result() for future in reads], [len(batch)] * 4)
 
     def test_number_of_recovery_threads(self):
         b = HangingDirs('num.recovery.threads.per.data.dir=1').start()

@@ -102,9 +102,9 @@ class Arguments(unittest.TestCase):
                 self.assertEqual(os.listdir(root), [])
 
     def test_ignored_settings_share_one_line(self):
-        done = run('--check-config', '--set', 'num.io.threads=4', '--set', 'queued.max.requests=2')
+        done = run('--check-config', '--set', 'background.threads=4', '--set', 'queued.max.requests=2')
         self.assertEqual(done.returncode, 0)
-        self.assertRegex(done.stderr, r'^.* 2 ignored.*: num.io.threads, queued.max.requests\n$')
+        self.assertRegex(done.stderr, r'^.* 2 ignored.*: background.threads, queued.max.requests\n$')
 
     def test_check_config_writes_nothing(self):
         root = tempfile.mkdtemp(prefix='barnabas-test.')

@@ -188,6 +188,7 @@ static void set_transactions(struct server *server)
     set_number(server, "transaction.abort.timed.out.transaction.cleanup.interval.ms",
                100 + random_below(run, 900));
     set_number(server, "log.cleaner.backoff.ms", 100 + random_below(run, 900));
+    set_number(server, "log.cleaner.threads", 1 + (int64_t)(run->seed / 3 % 4));
     set(server, "log.cleaner.min.cleanable.ratio", "0.05");
     /* These times are short enough for an ordinary outage to exceed them. */
     set_number(server, "log.cleaner.delete.retention.ms", random_below(run, 1000));

@@ -1,9 +1,9 @@
 /* Chooses the log to compact (Kafka's LogCleanerManager) and drives the work from the event loop.
  *
- * Each log directory compacts one log at a time, the dirtiest eligible one first, and pauses for
- * log.cleaner.backoff.ms when there is none. The work (compact.c) runs in steps of a megabyte, so
- * it can be throttled, or cancelled when the log is truncated, closed, deleted or fails. A segment
- * swap cannot be cancelled, so truncation and deletion wait for it.
+ * Each log directory compacts up to log.cleaner.threads logs at once, the dirtiest first, and
+ * pauses for log.cleaner.backoff.ms when there is none. The work (compact.c) runs in steps of a
+ * megabyte, so it can be throttled, or cancelled when the log is truncated, closed, deleted or
+ * fails. A segment swap cannot be cancelled, so truncation and deletion wait for it.
  *
  * The active segment, records at or above the last stable offset, and records younger than
  * min.compaction.lag.ms are never compacted.
@@ -24,6 +24,7 @@ enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
 struct log_cleaner_config log_cleaner_config_default(void)
 {
     return (struct log_cleaner_config){.enabled = true,
+                                       .threads = 1,
                                        .dedupe_buffer_bytes = 128 << 20,
                                        .io_max_bytes_per_second = 1e300,
                                        .backoff_ms = 15000,
@@ -32,7 +33,9 @@ struct log_cleaner_config log_cleaner_config_default(void)
 
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner)
 {
+    ASSERT(cleaner->threads > 0);
     dir->cleaner.config = *cleaner;
+    env_disk_set_threads(dir->env, ENV_WORKER_CLEANER, dir->path, cleaner->threads);
     if (dir->ready && !dir->failed && dir->close.state == DIR_CLOSE_NONE) {
         cleaner_start(dir);
     }
@@ -82,12 +85,28 @@ struct compaction_task {
 
 static void submit_step(struct log *log);
 
-struct env_queue *cleaner_queue(struct log_dir *dir)
+static void step_due(struct env_timer *timer)
 {
-    if (dir->cleaner.queue == NULL) {
-        dir->cleaner.queue = env_disk_queue_open(dir->env, ENV_WORKER_BULK, dir->path);
+    submit_step(CONTAINER_OF(timer, struct log_cleaning, step_timer)->log);
+}
+
+static int64_t map_bytes(const struct log_cleaner_config *config)
+{
+    return config->dedupe_buffer_bytes / config->threads;
+}
+
+/* Compactions that began under other settings keep their maps, so the bytes are counted too. */
+static bool can_start_compaction(const struct log_dir *dir)
+{
+    const struct log_cleaner_config *config = &dir->cleaner.config;
+    int free_threads = config->threads;
+    int64_t free_bytes = config->dedupe_buffer_bytes;
+    LIST_FOREACH_ENTRY(cleaning, &dir->cleaner.compactions, struct log_cleaning, node) {
+        free_threads--;
+        free_bytes -= cleaning->map_bytes;
     }
-    return dir->cleaner.queue;
+    return free_threads > 0 && free_bytes >= map_bytes(config) && dir->cleaner.removals == 0 &&
+           !dir->space.full;
 }
 
 /* Detaches the compaction from the log, so that the directory can start another. */
@@ -95,9 +114,9 @@ static struct compaction *detach_compaction(struct log *log)
 {
     struct log_dir *dir = log->dir;
     struct compaction *c = log->activity->cleaning.compaction;
-    ASSERT(dir->cleaner.log == log);
-    env_timer_cancel(dir->env, &dir->cleaner.step_timer);
-    dir->cleaner.log = NULL;
+    ASSERT(c != NULL);
+    env_timer_cancel(dir->env, &log_activate(log)->cleaning.step_timer);
+    list_remove(&log_activate(log)->cleaning.node);
     log_activate(log)->cleaning.compaction = NULL;
     arbiter_release(log, &log_activate(log)->cleaning.swap_claim);
     arbiter_release(log, &log_activate(log)->cleaning.claim);
@@ -109,9 +128,10 @@ static void remove_run(struct task *task, struct env_fs *fs)
     compaction_remove_files(CONTAINER_OF(task, struct compaction_task, task)->clean, fs);
 }
 
-static void remove_finished(UNUSED struct task *task)
+static void remove_finished(struct task *task)
 {
     /* Errors are ignored: leftover .cleaned files are removed when the log is next opened. */
+    task->dir->cleaner.removals--;
 }
 
 static void remove_release(struct task *task)
@@ -119,8 +139,8 @@ static void remove_release(struct task *task)
     compaction_free(CONTAINER_OF(task, struct compaction_task, task)->clean);
 }
 
-/* Ends the compaction and schedules the removal of its temporary files. The cleaner runs its jobs
- * in order, so the files are gone before the next compaction starts. */
+/* Ends the compaction and schedules the removal of its temporary files. No compaction starts
+ * until they are gone, because it might use the same names. */
 static void end_compaction(struct log *log)
 {
     static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
@@ -134,7 +154,10 @@ static void end_compaction(struct log *log)
     /* Free the large offset map now, before the next compaction allocates its own. */
     offset_map_free(&c->map);
     task->clean = c;
-    task_submit(&task->task, dir->cleaner.queue);
+    dir->cleaner.removals++;
+    struct env_queue *queue = env_disk_queue_open(dir->env, ENV_WORKER_CLEANER, dir->path);
+    task_submit(&task->task, queue);
+    env_queue_close(dir->env, queue);
 }
 
 void cleaner_cancel(struct log *log)
@@ -198,11 +221,16 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
         c->aborted = (struct txns){mem_dup(aborted->items, aborted->count * sizeof *aborted->items),
                                    aborted->count, aborted->count};
     }
-    offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
+    offset_map_init(&c->map, (size_t)map_bytes(&dir->cleaner.config), secret);
     c->phase = COMPACTION_MAP;
-    log_activate(log)->cleaning = (struct log_cleaning){.claim.cancel = on_cancel, .compaction = c};
+    log_activate(log)->cleaning =
+        (struct log_cleaning){.log = log,
+                              .step_timer.fire = step_due,
+                              .map_bytes = map_bytes(&dir->cleaner.config),
+                              .claim.cancel = on_cancel,
+                              .compaction = c};
     arbiter_claim(log, &log_activate(log)->cleaning.claim, ACCESS_COMPACT, NULL);
-    dir->cleaner.log = log;
+    list_push(&dir->cleaner.compactions, &log_activate(log)->cleaning.node);
     dir->cleaner.started++;
     log->entry->due_since = 0;
     submit_step(log);
@@ -324,7 +352,8 @@ static void schedule_step(struct log *log)
     if (wait_ms == 0) {
         submit_step(log);
     } else {
-        env_timer_after(dir->env, &dir->cleaner.step_timer, MIN(wait_ms, WAIT_MAX_MS));
+        env_timer_after(dir->env, &log_activate(log)->cleaning.step_timer,
+                        MIN(wait_ms, WAIT_MAX_MS));
     }
 }
 
@@ -334,7 +363,7 @@ static void step_failed(struct log *log, struct task *task)
     err_wrap(&task->text, "cannot compact %s", log->name);
     if (task->error == ERR_NO_SPACE && is_swapping(log) &&
         log->activity->cleaning.compaction->swap_committed) {
-        env_timer_after(dir->env, &dir->cleaner.step_timer, SWAP_RETRY_MS);
+        env_timer_after(dir->env, &log_activate(log)->cleaning.step_timer, SWAP_RETRY_MS);
         return;
     }
     const struct compaction *c = log->activity->cleaning.compaction;
@@ -399,14 +428,8 @@ static void submit_step(struct log *log)
     task->clean = log->activity->cleaning.compaction;
     ASSERT(!log->activity->cleaning.running);
     log_activate(log)->cleaning.running = true;
-    arbiter_continue(&task->task, &log->activity->cleaning.claim, cleaner_queue(dir));
-}
-
-static void step_due(struct env_timer *timer)
-{
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.step_timer);
-    ASSERT(dir->cleaner.log != NULL);
-    submit_step(dir->cleaner.log);
+    arbiter_continue(&task->task, &log->activity->cleaning.claim,
+                     log_queue(log, LOG_QUEUE_CLEANER));
 }
 
 /* Returns log.cleaner.backoff.ms, but at least MIN_BACKOFF_MS, because each search for a log to
@@ -431,7 +454,7 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
                               struct cleanable_range *best_range)
 {
     struct log *best = NULL;
-    if (dir->cleaner.log != NULL || dir->space.full) {
+    if (!can_start_compaction(dir)) {
         return NULL;
     }
     for (size_t k = 0; k < dir->stored_count; k++) {
@@ -464,14 +487,14 @@ static void cleaner_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.timer);
     struct cleanable_range d = {0};
-    env_timer_after(dir->env, timer, pause_ms(dir));
+    env_timer_after(dir->env, timer, dir->cleaner.removals > 0 ? MIN_BACKOFF_MS : pause_ms(dir));
     struct log *log = select_log(dir, false, &d);
-    if (log == NULL) {
-        return;
-    }
-    if (log->segments[d.segments - 1]->end_offset <= log->entry->checkpointed_recovery_point) {
+    while (log != NULL &&
+           log->segments[d.segments - 1]->end_offset <= log->entry->checkpointed_recovery_point) {
         start_compaction(log, &d);
-    } else if (dir->cleaner.checkpoint == 0) {
+        log = select_log(dir, false, &d);
+    }
+    if (log != NULL && dir->cleaner.checkpoint == 0) {
         dir->cleaner.checkpoint =
             dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
@@ -488,7 +511,7 @@ void cleaner_on_checkpoint(struct log_dir *dir)
      * waiting for another checkpoint could postpone its compaction forever. */
     struct cleanable_range d = {0};
     struct log *log = env_timer_armed(&dir->cleaner.timer) ? select_log(dir, true, &d) : NULL;
-    if (log != NULL) {
+    for (; log != NULL; log = select_log(dir, true, &d)) {
         start_compaction(log, &d);
     }
 }
@@ -496,7 +519,6 @@ void cleaner_on_checkpoint(struct log_dir *dir)
 void cleaner_start(struct log_dir *dir)
 {
     dir->cleaner.timer.fire = cleaner_due;
-    dir->cleaner.step_timer.fire = step_due;
     if (dir->cleaner.config.enabled) {
         env_timer_after(dir->env, &dir->cleaner.timer, pause_ms(dir));
     } else {
@@ -507,8 +529,8 @@ void cleaner_start(struct log_dir *dir)
 void cleaner_stop(struct log_dir *dir)
 {
     env_timer_cancel(dir->env, &dir->cleaner.timer);
-    env_timer_cancel(dir->env, &dir->cleaner.step_timer);
-    if (dir->cleaner.log != NULL) {
-        cleaner_cancel(dir->cleaner.log);
+    LIST_FOREACH_ENTRY(cleaning, &dir->cleaner.compactions, struct log_cleaning, node) {
+        env_timer_cancel(dir->env, &cleaning->step_timer);
+        cleaner_cancel(cleaning->log);
     }
 }

@@ -9,7 +9,6 @@ struct log_dir;
 
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
-struct env_queue *cleaner_queue(struct log_dir *dir); /* The queue runs its jobs in order. */
 /* Called after the checkpoint files have been written. Starts a compaction if the cleaner was
  * waiting for the recovery points to be checkpointed. */
 void cleaner_on_checkpoint(struct log_dir *dir);

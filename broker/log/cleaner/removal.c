@@ -14,7 +14,6 @@
 #include "broker/log/cleaner/removal.h"
 
 #include "broker/log/cleaner/compact.h"
-#include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
@@ -155,7 +154,7 @@ static void save_record(struct log *log)
     encode_record(&state_of(log)->record, &task->content);
     edit_state(log)->changed = false;
     edit_state(log)->running_saves++;
-    arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, cleaner_queue(log->dir));
+    arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_CLEANER));
 }
 
 static void update_record(struct log *log, const struct removal_record *record)

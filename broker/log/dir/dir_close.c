@@ -175,7 +175,6 @@ void log_dir_free(struct log_dir *dir)
     dir_commits_fini(dir);
     env_queue_close(dir->env, dir->checkpoint_queue);
     env_queue_close(dir->env, dir->bulk_queue);
-    env_queue_close(dir->env, dir->cleaner.queue);
     sendfile_tracker_fini(dir);
     env_file_unref(dir->lock);
     mem_free(dir->path);

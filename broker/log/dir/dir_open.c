@@ -709,6 +709,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);
     sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);
     dir->cleaner.config = log_cleaner_config_default();
+    list_init(&dir->cleaner.compactions);
     dir->checkpoints.high_watermark_interval_ms = HIGH_WATERMARK_CHECKPOINT_MS;
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
     dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);

@@ -161,14 +161,13 @@ struct dir_checkpoints {
 
 struct dir_cleaner {
     struct log_cleaner_config config;
-    struct log *log;        /* the log being compacted, or NULL */
-    struct env_timer timer; /* armed while the cleaner is enabled and running */
-    struct env_timer step_timer;
+    struct list compactions; /* struct log_cleaning of the logs being compacted */
+    int removals;            /* the jobs that are removing the files of an aborted compaction */
+    struct env_timer timer;  /* armed while the cleaner is enabled and running */
     struct token_bucket throttle; /* in bytes read and written */
     uint64_t started;             /* the number of compactions */
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
     uint64_t checkpoint;
-    struct env_queue *queue; /* job queue for compaction; created on first use */
 };
 
 struct dir_expiry {

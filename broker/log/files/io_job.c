@@ -97,6 +97,7 @@ struct env_queue *log_queue(struct log *log, enum log_queue kind)
             log->append_worker == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_LIFECYCLE,
         [LOG_QUEUE_BULK] = ENV_WORKER_BULK,
         [LOG_QUEUE_READ] = ENV_WORKER_READ,
+        [LOG_QUEUE_CLEANER] = ENV_WORKER_CLEANER,
     };
     if (log->activity->queues[kind] == NULL) {
         log_activate(log)->queues[kind] =

@@ -5,6 +5,9 @@
  * offset index and checks each batch, which also loads the range into the page cache. A
  * job that continues where a recent one ended needs no seek.
  *
+ * A job for an open file first runs on threads that read only from the page cache. After a miss,
+ * the read starts again on the threads that wait for the disk.
+ *
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A read
  * ends before a damaged range, and fails if it begins inside one (damage.h). */
 #include "broker/log/cleaner/consumer_view.h"
@@ -38,6 +41,7 @@ struct read_task {
     bool opened;
     bool index_on_disk;
     bool index_mismatch;
+    bool missed_cache;
     /* The file position at which the scan starts. That is an earlier batch than the first one to
      * return, so that it confirms the latter's base offset. */
     int64_t from;
@@ -164,7 +168,9 @@ static void read_run(struct task *task, struct env_fs *fs)
         consumer_view_filter(&t->view, &t->bytes, t->read_limit_offset);
         t->size = t->bytes != NULL ? (int64_t)t->bytes->size : 0;
     }
-    task->error = e;
+    t->missed_cache = env_fs_missed_cache(fs);
+    task->error = t->missed_cache ? ERR_CANCELLED : e; /* That makes the task stale. */
+    t->index_mismatch = t->index_mismatch && !t->missed_cache;
 }
 
 static void complete_read(struct log_read *read, enum err error)
@@ -221,10 +227,17 @@ static void submit_read(struct log *log, struct read_task *t, const struct segme
     if (opens && dir->files.reads_opening >= OPENING_MAX &&
         arbiter_admits(log, ACCESS_READ, segment)) {
         list_push(&dir->files.waiting_reads, &t->waiting);
-    } else if (arbiter_submit(&t->task, ACCESS_READ, segment, log_queue(log, LOG_QUEUE_READ))) {
+        return;
+    }
+    /* Each read has its own queue, so that the readers of one log do not wait for each other. */
+    enum env_worker worker =
+        opens || t->read->missed_cache ? ENV_WORKER_READ : ENV_WORKER_CACHED_READ;
+    struct env_queue *queue = env_disk_queue_open(log->env, worker, dir->path);
+    if (arbiter_submit(&t->task, ACCESS_READ, segment, queue)) {
         t->opening = opens;
         dir->files.reads_opening += opens ? 1 : 0;
     }
+    env_queue_close(log->env, queue);
 }
 
 static void start_waiting_read(struct log_dir *dir)
@@ -277,6 +290,7 @@ static void read_finished(struct task *task)
         return;
     }
     read->log_task = NULL;
+    read->missed_cache |= t->missed_cache;
     if (log->state != LOG_OPEN &&
         (log->state != LOG_CLOSING || !arbiter_admits(log, ACCESS_READ, NULL))) {
         complete_read(read, ERR_CANCELLED);
@@ -449,6 +463,7 @@ bool log_read(struct log *log, struct log_read *read)
     ASSERT(log->state != LOG_OPENING);
     read->log_task = NULL;
     read->must_copy = false;
+    read->missed_cache = false;
     read->damage_end_offset = -1;
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;

@@ -243,6 +243,13 @@ static enum err fs_read(struct env_fs *fs, struct env_file *base, void *to, size
     return e;
 }
 
+static enum err fs_read_cached(struct env_fs *fs, struct env_file *base, void *to, size_t size,
+                               int64_t at, size_t *got, struct err_text *text)
+{
+    return at < file_of(base)->inode->evicted_end ? ERR_BUSY
+                                                  : fs_read(fs, base, to, size, at, got, text);
+}
+
 static int64_t iov_total(const struct env_iov *iov, int count)
 {
     int64_t total = 0;
@@ -581,6 +588,7 @@ const struct env_fs_ops sim_fs_ops = {
     .running_job = running_job,
     .open = fs_open,
     .read = fs_read,
+    .read_cached = fs_read_cached,
     .write = fs_write,
     .evict = fs_evict,
     .sync_data = sim_sync_data,

@@ -106,13 +106,13 @@ static void ignored_settings_are_listed(void **state)
     (void)state;
     struct broker_settings *bs = broker_settings_new();
     struct err_text text = {""};
-    static const char file[] = "num.partitions=3\n\nnum.io.threads=8\n"
+    static const char file[] = "num.partitions=3\n\nbackground.threads=8\n"
                                "listener.name.in.sasl.login.read.timeout.ms=2\n";
     assert_int_equal(load_file(bs, "b.ini", file), 0);
     struct bytes names = {0};
     assert_int_equal(broker_settings_list_ignored(bs, &names), 2);
     assert_string_equal((const char *)names.data,
-                        "num.io.threads, listener.name.in.sasl.login.read.timeout.ms");
+                        "background.threads, listener.name.in.sasl.login.read.timeout.ms");
     bytes_free(&names);
     assert_int_equal(broker_settings_set(bs, "listener.name.x.num.partitions=1", &text),
                      ERR_NOT_FOUND);

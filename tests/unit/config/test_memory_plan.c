@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "broker/config/disk_threads.h"
 #include "broker/config/memory_plan.h"
 
 #define MIB(count) ((int64_t)(count) << 20)
@@ -136,12 +137,47 @@ static void dynamic_values_take_memory_only_from_what_can_shrink(void **state)
     assert_int_equal(VALUE(READER_CACHE), reader_bytes);
 }
 
+static void disk_threads_fit_the_machine(void **state)
+{
+    (void)state;
+    static const struct {
+        int mib, cores, files;
+        const char *settings[4];
+        const char *expected; /* writers, syncers, cached and disk readers, cleaners, map MiB */
+    } rows[] = {
+        {0, 1, 0, {NULL}, "2 16 2 16 1 128"},
+        {0, 32, 0, {NULL}, "8 16 8 16 2 126"},
+        {0, 32, 0, {"num.io.threads=1", "log.cleaner.threads=1"}, "1 2 1 2 1 128"},
+        {0,
+         4,
+         0,
+         {"num.io.threads=2147483647", "log.cleaner.threads=2147483647"},
+         "4 128 4 128 32 66"},
+        {0,
+         4,
+         0,
+         {"num.io.threads=64", "log.cleaner.threads=64", "log.dirs=/a,/b,/c,/d"},
+         "4 32 4 32 16 98"},
+        {0, 4, 128, {"log.cleaner.threads=8"}, "2 4 2 4 2 126"},
+        {32, 4, 0, {"num.io.threads=16", "log.cleaner.threads=8"}, "4 32 1 2 1 1"},
+    };
+    FOR_EACH(row, rows, ARRAY_LENGTH(rows)) {
+        char actual[100];
+        assert_true(fits(row->mib, row->settings));
+        struct disk_threads t = disk_threads_plan(bs, row->cores, row->files);
+        snprintf(actual, sizeof actual, "%d %d %d %d %d %d", t.writers, t.syncers, t.cached_readers,
+                 t.disk_readers, t.cleaners, (int)(t.cleaner_map_bytes >> 20));
+        assert_string_equal(actual, row->expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_machines_keep_the_defaults),
         cmocka_unit_test(the_defaults_leave_an_eighth),
         cmocka_unit_test(a_chosen_size_is_kept_or_refused),
+        cmocka_unit_test(disk_threads_fit_the_machine),
         cmocka_unit_test(harmless_settings_are_accepted),
         cmocka_unit_test(dynamic_values_take_memory_only_from_what_can_shrink),
     };

@@ -249,6 +249,44 @@ static void test_sequential_readers_of_old_data_check_each_batch_once(void **sta
     fixture_free(fx);
 }
 
+static void on_cold_read(struct log_read *read)
+{
+    assert_int_equal(read->error, ERR_NONE);
+    assert_int_equal(read->next_offset, LARGE_BATCHES);
+    env_file_unref(read->file);
+    ++*(int *)read->ctx;
+}
+
+static void test_cached_read_overtakes_cold_reads_of_the_same_file(void **state)
+{
+    (void)state;
+    enum { COLD_READS = 6 };
+    struct log_fixture *fx = open_log();
+    append_old_batches(fx, 100);
+    assert_true(sim_disk_evict(fx->node, FIRST_SEGMENT));
+    sim_disk_latency(fx->node, SIM_READ,
+                     (struct sim_latency){.min_us = 10000000, .max_us = 10000000});
+    struct log_read reads[COLD_READS];
+    int completed = 0;
+    FOR_EACH_MUTABLE(read, reads, COLD_READS) {
+        *read = (struct log_read){.limit_offset = INT64_MAX,
+                                  .max_bytes = READ_BYTES,
+                                  .done = on_cold_read,
+                                  .ctx = &completed};
+        assert_false(log_read(fx->log, read));
+    }
+    fixture_run(fx, 500);
+    sim_disk_latency(fx->node, SIM_READ, (struct sim_latency){.min_us = 10, .max_us = 10});
+    fx->log->cache_credit_bytes = 0;
+    append(fx, 30);
+    fixture_run(fx, ENV_CACHE_TRUST_MS);
+    assert_int_equal(source_at(fx, log_end(fx->log) - 1), FROM_JOB);
+    assert_int_equal(completed, 0);
+    fixture_run(fx, 10000);
+    assert_int_equal(completed, COLD_READS);
+    fixture_free(fx);
+}
+
 static void test_sequential_reader_seeks_after_a_truncation(void **state)
 {
     (void)state;
@@ -292,6 +330,7 @@ int main(void)
         cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
         cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
         cmocka_unit_test(test_sequential_readers_of_old_data_check_each_batch_once),
+        cmocka_unit_test(test_cached_read_overtakes_cold_reads_of_the_same_file),
         cmocka_unit_test(test_sequential_reader_seeks_after_a_truncation),
         cmocka_unit_test(test_sequential_reader_finds_damage),
     };

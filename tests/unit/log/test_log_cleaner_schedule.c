@@ -109,6 +109,73 @@ static void test_always_dirty_log_starves_no_other(void **state)
     fixture_free(fx);
 }
 
+enum { DIRTY_LOGS = 4, BYTES_PER_SECOND = 100 };
+
+static void set_cleaners(struct log_fixture *fx, int threads)
+{
+    struct log_cleaner_config cleaner = log_cleaner_config_default();
+    cleaner.threads = threads;
+    cleaner.backoff_ms = 10;
+    cleaner.io_max_bytes_per_second = BYTES_PER_SECOND;
+    log_dir_configure_cleaner(fx->dir, &cleaner);
+}
+
+/* Compacts several logs, and changes the number of threads once the first has begun. Returns the
+ * simulated milliseconds that this took. */
+static int compact_logs(int threads, int later_threads)
+{
+    struct log_fixture *fx = open_keyed_log(true);
+    struct log *first = fx->log;
+    struct log *logs[DIRTY_LOGS];
+    for (int i = 0; i < DIRTY_LOGS; i++) {
+        fx->completed = false;
+        logs[i] = fx->log =
+            log_open(fx->dir, "dirty", i, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
+                     ENV_WORKER_COMMIT, first->owner.events, fixture_on_opened, fx);
+        assert_true(fixture_wait(fx));
+        add_segment(fx, "aa", 0);
+    }
+    assert_true(fixture_run(fx, 1000));
+    set_cleaners(fx, threads);
+    int most = 0;
+    int ms = 0;
+    for (; !ARRAY_ALL(log, logs, DIRTY_LOGS, (*log)->entry->first_dirty_offset == 2); ms++) {
+        assert_true(ms < 60000 && fixture_run(fx, 1));
+        int count = 0;
+        int64_t bytes = 0;
+        LIST_FOREACH_ENTRY(cleaning, &fx->dir->cleaner.compactions, struct log_cleaning, node) {
+            count++;
+            bytes += cleaning->map_bytes;
+        }
+        assert_true(bytes <= fx->dir->cleaner.config.dedupe_buffer_bytes);
+        if (most == 0 && count > 0) {
+            set_cleaners(fx, later_threads);
+        }
+        most = MAX(most, count);
+    }
+    assert_int_equal(most, MAX(threads, later_threads));
+    for (int i = 0; i < DIRTY_LOGS; i++) {
+        fx->log = logs[i];
+        assert_string_equal(describe_log(fx), "a1");
+    }
+    fx->log = first;
+    fixture_crash(fx, SIM_KILL);
+    for (int i = 0; i < DIRTY_LOGS; i++) {
+        log_free(logs[i]);
+    }
+    fixture_free(fx);
+    return ms;
+}
+
+static void test_cleaners_share_the_buffer_and_the_io_limit(void **state)
+{
+    (void)state;
+    int alone_ms = compact_logs(1, 1);
+    assert_true(compact_logs(4, 4) > alone_ms * 3 / 4);
+    compact_logs(1, 3);
+    compact_logs(2, 1);
+}
+
 /* Compaction removes every record from the first segment. After a power loss, recovery must not
  * mistake the missing offsets for lost data. */
 static void test_power_loss_at_every_operation(void **state)
@@ -146,6 +213,7 @@ int main(void)
         cmocka_unit_test(test_uncleanable_segment_makes_the_log_overdue),
         cmocka_unit_test(test_no_backoff_between_logs),
         cmocka_unit_test(test_always_dirty_log_starves_no_other),
+        cmocka_unit_test(test_cleaners_share_the_buffer_and_the_io_limit),
         cmocka_unit_test(test_power_loss_at_every_operation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -260,7 +260,7 @@ static void test_policy_change_cancels_compaction(void **state)
     log_dir_configure_cleaner(fx->dir, &cleaner);
     fill(fx, 300);
     int64_t before = log_bytes(fx->log);
-    while (fx->dir->cleaner.log == NULL) {
+    while (list_empty(&fx->dir->cleaner.compactions)) {
         assert_true(fixture_run(fx, 1));
     }
     fx->config.compacted = false;
@@ -310,7 +310,7 @@ static void test_truncate_during_compaction(void **state)
         struct log_fixture *fx = open_compacted_log(6);
         fill(fx, 200);
         sim_disk_latency(fx->node, SIM_READ, (struct sim_latency){.min_us = 4000, .max_us = 9000});
-        while (fx->dir->cleaner.log == NULL) {
+        while (list_empty(&fx->dir->cleaner.compactions)) {
             assert_true(fixture_run(fx, 1));
         }
         assert_true(fixture_run(fx, ms));

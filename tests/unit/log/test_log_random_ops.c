@@ -491,6 +491,7 @@ static void run_workload(struct scenario *s, bool fills, bool breaks)
     struct log_fixture *fx = s->fx;
     struct log_cleaner_config cleaner = log_cleaner_config_default();
     cleaner.backoff_ms = 100;
+    cleaner.threads = 1 + (int)random_below(s, 3);
     cleaner.io_max_bytes_per_second =
         random_below(s, 3) == 0 ? 50000 : cleaner.io_max_bytes_per_second;
     log_dir_configure_cleaner(fx->dir, &cleaner);

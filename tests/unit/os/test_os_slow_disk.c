@@ -178,7 +178,7 @@ static void the_loop_changes_threads_repeatedly(void **state)
 static void the_number_of_bulk_threads_can_be_raised(void **state)
 {
     (void)state;
-    env_disk_set_bulk_threads(fx.env, "/disk", 20);
+    env_disk_set_threads(fx.env, ENV_WORKER_BULK, "/disk", 20);
     for (int i = 0; i < 20; i++) {
         submit("/disk", ENV_WORKER_BULK, hang);
     }
