@@ -99,3 +99,29 @@ static inline bool wire_field_is_tagged(const struct wire_field *f, int16_t vers
 {
     return f->tag >= 0 && version >= f->tag_min && version <= f->tag_max;
 }
+
+/* These read and write a big-endian number of 1 to 8 bytes. Most fields are such numbers, so the
+ * usual case makes no call. */
+static inline uint64_t wire_get_be(struct wire_in *in, size_t size)
+{
+    if (in->error != ERR_NONE || in->end - in->at < (ptrdiff_t)size) {
+        (void)wire_get_raw(in, size); /* Sets the error. */
+        return 0;
+    }
+    in->at += size;
+    return wire_load_be(in->at - size, size);
+}
+
+static inline void wire_put_be(struct wire_out *out, uint64_t v, size_t size)
+{
+    struct bytes *bytes = &out->bytes;
+    if (bytes->size + size <= bytes->capacity) {
+        bytes->size += size;
+    } else {
+        bytes_extend(bytes, size);
+    }
+    wire_store_be(bytes->data + bytes->size - size, v, size);
+}
+
+/* For the steps of the loops over fields, which gcc would not inline because they are recursive. */
+#define ALWAYS_INLINE inline __attribute__((always_inline))

@@ -46,7 +46,7 @@ static int32_t get_length(struct decoder *d, bool null, bool compact, size_t wid
         fail(d, ERR_CORRUPT); /* compact strings are also limited to INT16_MAX bytes */
         return 0;
     }
-    if (size > (int64_t)(wire_in_left(d->in) / min_bytes)) {
+    if (size > INT32_MAX || size * (int64_t)min_bytes > (int64_t)wire_in_left(d->in)) {
         fail(d, ERR_TRUNCATED);
         return 0;
     }
@@ -55,13 +55,14 @@ static int32_t get_length(struct decoder *d, bool null, bool compact, size_t wid
 
 static void *get_memory(struct decoder *d, size_t count, size_t size_bytes)
 {
-    if (size_bytes > 0 && count > d->budget_bytes / size_bytes) {
+    size_t total_bytes;
+    if (__builtin_mul_overflow(count, size_bytes, &total_bytes) || total_bytes > d->budget_bytes) {
         fail(d, ERR_TOO_LARGE);
         return NULL;
     }
-    ASSERT(size_bytes > 0 && count * size_bytes <= d->budget_bytes);
-    d->budget_bytes -= count * size_bytes;
-    return arena_array(d->arena, count, size_bytes);
+    ASSERT(size_bytes > 0);
+    d->budget_bytes -= total_bytes;
+    return arena_alloc(d->arena, total_bytes);
 }
 
 static const uint8_t *get_blob(struct decoder *d, const struct wire_field *f, size_t width,
@@ -95,7 +96,7 @@ static struct wire_str get_string(struct decoder *d, const struct wire_field *f)
     return s;
 }
 
-static void get_value(struct decoder *d, const struct wire_field *f, void *at)
+static ALWAYS_INLINE void get_value(struct decoder *d, const struct wire_field *f, void *at)
 {
     int32_t size = 0;
     switch ((enum wire_kind)f->kind) {
@@ -103,19 +104,19 @@ static void get_value(struct decoder *d, const struct wire_field *f, void *at)
         *(bool *)at = wire_get_i8(d->in) != 0;
         break;
     case WIRE_KIND_I8:
-        *(int8_t *)at = wire_get_i8(d->in);
+        *(uint8_t *)at = (uint8_t)wire_get_be(d->in, 1);
         break;
     case WIRE_KIND_I16:
     case WIRE_KIND_U16:
-        *(int16_t *)at = wire_get_i16(d->in);
+        *(uint16_t *)at = (uint16_t)wire_get_be(d->in, 2);
         break;
     case WIRE_KIND_I32:
     case WIRE_KIND_U32:
-        *(int32_t *)at = wire_get_i32(d->in);
+        *(uint32_t *)at = (uint32_t)wire_get_be(d->in, 4);
         break;
     case WIRE_KIND_I64:
     case WIRE_KIND_F64:
-        *(int64_t *)at = wire_get_i64(d->in);
+        *(uint64_t *)at = wire_get_be(d->in, 8);
         break;
     case WIRE_KIND_UUID:
         *(struct uuid *)at = wire_get_uuid(d->in);
@@ -158,7 +159,7 @@ static void get_array(struct decoder *d, const struct wire_field *f, struct wire
     }
 }
 
-static void get_field(struct decoder *d, const struct wire_field *f, void *at)
+static ALWAYS_INLINE void get_field(struct decoder *d, const struct wire_field *f, void *at)
 {
     if (f->flags & WIRE_ARRAY) {
         get_array(d, f, at);
@@ -179,7 +180,7 @@ static void get_field(struct decoder *d, const struct wire_field *f, void *at)
     }
 }
 
-static void set_default(const struct wire_field *f, void *at)
+static ALWAYS_INLINE void set_default(const struct wire_field *f, void *at)
 {
     bool null = f->flags & WIRE_DEFAULT_NULL;
     if (f->flags & WIRE_ARRAY) {

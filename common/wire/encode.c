@@ -76,26 +76,26 @@ static void put_records(struct encoder *e, const struct wire_field *f, const str
     out->spliced_bytes += r->size;
 }
 
-static void put_value(struct encoder *e, const struct wire_field *f, const void *at)
+static ALWAYS_INLINE void put_value(struct encoder *e, const struct wire_field *f, const void *at)
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
         wire_put_i8(e->out, *(const bool *)at ? 1 : 0);
         break;
     case WIRE_KIND_I8:
-        wire_put_i8(e->out, *(const int8_t *)at);
+        wire_put_be(e->out, *(const uint8_t *)at, 1);
         break;
     case WIRE_KIND_I16:
     case WIRE_KIND_U16:
-        wire_put_i16(e->out, *(const int16_t *)at);
+        wire_put_be(e->out, *(const uint16_t *)at, 2);
         break;
     case WIRE_KIND_I32:
     case WIRE_KIND_U32:
-        wire_put_i32(e->out, *(const int32_t *)at);
+        wire_put_be(e->out, *(const uint32_t *)at, 4);
         break;
     case WIRE_KIND_I64:
     case WIRE_KIND_F64:
-        wire_put_i64(e->out, *(const int64_t *)at);
+        wire_put_be(e->out, *(const uint64_t *)at, 8);
         break;
     case WIRE_KIND_UUID:
         wire_put_uuid(e->out, *(const struct uuid *)at);
@@ -117,7 +117,7 @@ static void put_value(struct encoder *e, const struct wire_field *f, const void 
     }
 }
 
-static void put_field(struct encoder *e, const struct wire_field *f, const void *at)
+static ALWAYS_INLINE void put_field(struct encoder *e, const struct wire_field *f, const void *at)
 {
     if (f->flags & WIRE_ARRAY) {
         const struct wire_array *array = at;
@@ -216,11 +216,10 @@ static const struct wire_field *next_tagged_field(const struct wire_struct *type
     return next;
 }
 
-static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from)
+/* Writes the `count` tagged fields that differ from their defaults. */
+static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from,
+                     uint64_t count)
 {
-    uint64_t count = ARRAY_SUM(uint64_t, f, type->fields, type->count,
-                               wire_field_is_tagged(f, e->version) &&
-                                   !wire_field_is_default(f, from + f->offset));
     wire_put_uvarint(e->out, count);
     for (int16_t tag = -1; count > 0;) {
         const struct wire_field *f = next_tagged_field(type, e->version, tag);
@@ -245,6 +244,7 @@ static void put_tags(struct encoder *e, const struct wire_struct *type, const ui
 static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from)
 {
     const uint8_t *base = from;
+    uint64_t tag_count = 0;
     ASSERT(from != NULL);
     FOR_EACH(f, type->fields, type->count) {
         if (!wire_field_exists(f, e->version)) {
@@ -253,10 +253,12 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
             }
         } else if (!wire_field_is_tagged(f, e->version)) {
             put_field(e, f, base + f->offset);
+        } else if (!wire_field_is_default(f, base + f->offset)) {
+            tag_count++;
         }
     }
     if (e->flexible) {
-        put_tags(e, type, base);
+        put_tags(e, type, base, tag_count);
     }
 }
 

@@ -1,6 +1,6 @@
 /* Reads and writes the Kafka protocol's primitive types. After one read fails, all later reads from
  * the same input fail too, so callers need to check for an error only once. */
-#include "common/wire/wire.h"
+#include "common/wire/codec_table.h"
 
 struct wire_in wire_in_of(const void *data, size_t size)
 {
@@ -27,47 +27,41 @@ const uint8_t *wire_get_raw(struct wire_in *in, size_t size)
     return at;
 }
 
-static inline uint64_t get_be(struct wire_in *in, size_t size)
-{
-    const uint8_t *at = wire_get_raw(in, size);
-    return at != NULL ? wire_load_be(at, size) : 0;
-}
-
 int8_t wire_get_i8(struct wire_in *in)
 {
-    return (int8_t)get_be(in, 1);
+    return (int8_t)wire_get_be(in, 1);
 }
 
 int16_t wire_get_i16(struct wire_in *in)
 {
-    return (int16_t)get_be(in, 2);
+    return (int16_t)wire_get_be(in, 2);
 }
 
 uint16_t wire_get_u16(struct wire_in *in)
 {
-    return (uint16_t)get_be(in, 2);
+    return (uint16_t)wire_get_be(in, 2);
 }
 
 int32_t wire_get_i32(struct wire_in *in)
 {
-    return (int32_t)get_be(in, 4);
+    return (int32_t)wire_get_be(in, 4);
 }
 
 uint32_t wire_get_u32(struct wire_in *in)
 {
-    return (uint32_t)get_be(in, 4);
+    return (uint32_t)wire_get_be(in, 4);
 }
 
 int64_t wire_get_i64(struct wire_in *in)
 {
-    return (int64_t)get_be(in, 8);
+    return (int64_t)wire_get_be(in, 8);
 }
 
 uint64_t wire_get_uvarint(struct wire_in *in)
 {
     uint64_t v = 0;
     for (unsigned shift = 0; shift < 70; shift += 7) {
-        uint8_t byte = (uint8_t)get_be(in, 1);
+        uint8_t byte = (uint8_t)wire_get_be(in, 1);
         if (in->error != ERR_NONE) {
             return 0;
         }
@@ -106,41 +100,33 @@ void wire_out_free(struct wire_out *out)
     *out = (struct wire_out){0};
 }
 
-static void put_be(struct wire_out *out, uint64_t v, size_t size)
-{
-    wire_store_be(bytes_extend(&out->bytes, size), v, size);
-}
-
 void wire_put_i8(struct wire_out *out, int8_t v)
 {
-    put_be(out, (uint8_t)v, 1);
+    wire_put_be(out, (uint8_t)v, 1);
 }
 
 void wire_put_i16(struct wire_out *out, int16_t v)
 {
-    put_be(out, (uint16_t)v, 2);
+    wire_put_be(out, (uint16_t)v, 2);
 }
 
 void wire_put_i32(struct wire_out *out, int32_t v)
 {
-    put_be(out, (uint32_t)v, 4);
+    wire_put_be(out, (uint32_t)v, 4);
 }
 
 void wire_put_i64(struct wire_out *out, int64_t v)
 {
-    put_be(out, (uint64_t)v, 8);
+    wire_put_be(out, (uint64_t)v, 8);
 }
 
 void wire_put_uvarint(struct wire_out *out, uint64_t v)
 {
-    uint8_t small[10];
-    size_t n = 0;
     while (v >= 0x80) {
-        small[n++] = (uint8_t)(v | 0x80);
+        wire_put_be(out, v | 0x80, 1);
         v >>= 7;
     }
-    small[n++] = (uint8_t)v;
-    bytes_append(&out->bytes, small, n);
+    wire_put_be(out, v, 1);
 }
 
 void wire_put_varint(struct wire_out *out, int64_t v)
