@@ -318,7 +318,6 @@ void log_close_queues(struct log *log);
 
 /* Frees the batches in the list that contain `offset` or later offsets. */
 void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset);
-void pending_batches_free_spare(struct log_dir *dir);
 
 /* Caches the file position that a batch has just been given, and its bytes if the log has a tailing
  * reader. Reads stop at the log end offset, so they cannot see the batch until it is written. */

@@ -166,7 +166,7 @@ void log_dir_free(struct log_dir *dir)
         sync_group_fini(&dir->committers[i]);
         sync_group_fini(&dir->writers[i]);
     }
-    pending_batches_free_spare(dir);
+    ASSERT(dir->appends.unwritten_bytes == 0);
     HASH_FOREACH(entry, dir->entries) {
         ASSERT(entry->log == NULL);
         dir_entry_drop(dir, entry);

@@ -697,7 +697,6 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     dir->files.limit = OPEN_FILES_DEFAULT;
     list_init(&dir->deletions);
     set_aside_init(dir);
-    list_init(&dir->appends.spare_batches);
     list_init(&dir->remnants);
     env_post_init(&dir->close.post, dir_close_step);
     list_init(&dir->opening.blocked);

@@ -103,8 +103,6 @@ struct file_cache {
 struct dir_appends {
     int64_t unwritten_bytes;
     int64_t last_unsynced_ms; /* when a log with flush.messages above 1 last had batches to write */
-    struct list spare_batches; /* unused instances of struct pending_batch */
-    int spare_count;
     struct token_bucket small_rolls;
     struct logger_limit small_roll_warning;
 };

@@ -8,8 +8,6 @@
  * Failure modes: the batches stay queued while the disk is full or no file can be opened. */
 #include "broker/log/log_internal.h"
 
-enum { SPARE_BATCHES_MAX = 1024 };
-
 /* Each segment costs several files and syncs, however little it holds. These limits apply when an
  * append would roll a segment that is smaller than the minimum of segment.bytes. */
 enum {
@@ -22,12 +20,9 @@ enum {
 static struct pending_batch *pending_new(struct dir_appends *appends, struct buf *buf, size_t at,
                                          const struct batch *batch)
 {
-    struct list *spare = list_pop(&appends->spare_batches);
-    struct pending_batch *pending = spare != NULL ? CONTAINER_OF(spare, struct pending_batch, node)
-                                                  : mem_alloc(sizeof *pending);
+    struct pending_batch *pending = mem_alloc(sizeof *pending);
     *pending = (struct pending_batch){.buf = buf_ref(buf), .at = at, .batch = *batch};
     list_init(&pending->node);
-    appends->spare_count -= spare != NULL;
     appends->unwritten_bytes += (int64_t)batch->size;
     return pending;
 }
@@ -37,12 +32,7 @@ static void pending_free(struct dir_appends *appends, struct pending_batch *pend
     list_remove(&pending->node);
     buf_unref(pending->buf);
     appends->unwritten_bytes -= (int64_t)pending->batch.size;
-    if (appends->spare_count < SPARE_BATCHES_MAX) {
-        appends->spare_count++;
-        list_push(appends->spare_batches.next, &pending->node);
-    } else {
-        mem_free(pending);
-    }
+    mem_free(pending);
 }
 
 void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset)
@@ -51,14 +41,6 @@ void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t off
         if (batch_last_offset(&pending->batch) >= offset) {
             pending_free(&dir->appends, pending);
         }
-    }
-}
-
-void pending_batches_free_spare(struct log_dir *dir)
-{
-    ASSERT(dir->appends.unwritten_bytes == 0);
-    LIST_FOREACH(node, &dir->appends.spare_batches) {
-        mem_free(CONTAINER_OF(node, struct pending_batch, node));
     }
 }
 
