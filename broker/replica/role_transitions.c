@@ -47,6 +47,9 @@ void replica_fire_watches(struct replica *replica)
 static void complete_appends(struct replica *replica)
 {
     int64_t local_end = replica_local_end(replica);
+    /* Only an acks=1 append can complete above the high watermark. */
+    int64_t limit =
+        replica->acks_one_exposure > 0 ? local_end : MIN(local_end, replica->high_watermark);
     /* Move the appends to a local list before running their callbacks, because a callback may
      * cancel another append. */
     struct list completed;
@@ -54,7 +57,7 @@ static void complete_appends(struct replica *replica)
     LIST_FOREACH(node, &replica->appends) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
         int64_t reached = append->wait_high_watermark ? replica->high_watermark : local_end;
-        if (append->wait_offset > local_end) {
+        if (append->wait_offset > limit) {
             break; /* The list is sorted, so no later append can be complete. */
         }
         if (append->wait_offset > reached) {
