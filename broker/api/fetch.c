@@ -326,8 +326,7 @@ static struct replica *check_partition(struct fetch *fetch, struct fetch_part *p
                                               : part->result->out.error_code == KAFKA_NONE;
     if (list_empty(&part->touched)) {
         list_push(&fetch->touched, &part->touched);
-        part->result = mem_alloc(sizeof *part->result);
-        *part->result = (struct fetch_result){0};
+        part->result = mem_zalloc(sizeof *part->result);
     }
     fetch_sessions_count_check(request->api->fetch_sessions);
     part->needs_recheck = false;
@@ -498,7 +497,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
 {
     struct request *request = fetch->poll.request;
     struct log_read *read = &fetch->read.log;
-    *read = (struct log_read){0};
+    memset(read, 0, offsetof(struct log_read, text) + 1); /* Most of the struct is this text. */
     read->offset = part->progress.next_offset;
     read->limit_offset = part->result->limit_offset;
     int64_t wanted = MIN(part->requested.partition_max_bytes, left);
@@ -780,9 +779,9 @@ void api_fetch(struct request *request)
         return;
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
-    *fetch = (struct fetch){.poll.request = request,
-                            .max_wait_ms = body->max_wait_ms,
-                            .quota_bytes = throttling_fetch_allowance(request)};
+    fetch->poll.request = request;
+    fetch->max_wait_ms = body->max_wait_ms;
+    fetch->quota_bytes = throttling_fetch_allowance(request);
     fetch->read.requester =
         (struct remote_requester){request->client, request->context.account, request->client};
     fetch->read.needs_aborted = fetch_reads_committed(request);

@@ -62,9 +62,15 @@ int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
     return bytes;
 }
 
-static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, size_t size)
+static struct fetch_part *find_or_add_part(struct fetch_set *set, const uint8_t *key, size_t size)
 {
-    struct fetch_part *part = mem_zalloc(sizeof *part + size);
+    unsigned hash = (unsigned)hash_bytes(key, size);
+    struct fetch_part *part;
+    HASH_FIND_BYHASHVALUE(hh, set->parts, key, size, hash, part);
+    if (part != NULL) {
+        return part;
+    }
+    part = mem_zalloc(sizeof *part + size);
     part->set = set;
     set->bytes += part_bytes(size);
     list_init(&part->due);
@@ -76,7 +82,7 @@ static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, si
     part->sent_log_start = -1;
     part->key_size = (uint32_t)size;
     memcpy(part->key, key, size);
-    HASH_ADD_KEYPTR(hh, set->parts, part->key, size, part);
+    HASH_ADD_KEYPTR_BYHASHVALUE(hh, set->parts, part->key, size, hash, part);
     return part;
 }
 
@@ -173,8 +179,7 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
         FOR_EACH_ITEM(requested, topic->partitions) {
             const uint8_t *key =
                 key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
-            struct fetch_part *part = HASH_GET(set->parts, key, buffer.size);
-            update_part(part != NULL ? part : part_new(set, key, buffer.size), requested);
+            update_part(find_or_add_part(set, key, buffer.size), requested);
         }
     }
 }
