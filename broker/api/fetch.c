@@ -28,6 +28,7 @@
 #include "broker/memory/budget.h"
 #include "broker/replica/read.h"
 #include "common/base/config.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
@@ -666,10 +667,26 @@ static void apply_next_request(struct fetch *fetch)
     }
 }
 
+/* A delayed fetch usually responds after its next pass, and then visits each checked partition. */
+static void load_checked_partitions(struct fetch *fetch)
+{
+    enum { PARTS_MAX = 16 };
+    int count = 0;
+    LIST_FOREACH_ENTRY(part, &fetch->touched, struct fetch_part, touched) {
+        cpu_cache_load(part, sizeof *part);
+        cpu_cache_load(part->result, sizeof *part->result);
+        if (++count == PARTS_MAX) {
+            break;
+        }
+    }
+}
+
 static void begin_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
+    cpu_cache_load(fetch, offsetof(struct fetch, read.log.text));
+    load_checked_partitions(fetch);
     fetch->urgent = has_too_many_waiting(fetch);
     if (!list_empty(&fetch->set->unapplied)) {
         apply_next_request(fetch);

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/share/share_coordinator.h"
 #include "broker/coordinator/transaction/transaction.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_partitions_to_txn.h"
 #include "common/wire/messages/init_producer_id.h"
@@ -13,6 +14,7 @@
 static void on_done(struct coordinator_call *call)
 {
     struct request *request = call->ctx;
+    cpu_cache_load(request, sizeof *request);
     if (call->resume != NULL) { /* The call has needed more than one turn. */
         request_mark_large(request);
     }

@@ -1,4 +1,5 @@
 #include "broker/api/long_poll.h"
+#include "common/base/cpu_cache.h"
 
 void long_poll_resume(struct long_poll *poll)
 {
@@ -18,6 +19,7 @@ void long_poll_run(struct long_poll *poll)
 static void on_turn(struct turn *turn)
 {
     struct long_poll *poll = CONTAINER_OF(turn, struct long_poll, turn);
+    cpu_cache_load(poll->request, sizeof *poll->request);
     if (poll->in_pass) {
         poll->ops->continue_pass(poll);
     } else {

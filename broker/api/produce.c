@@ -18,6 +18,7 @@
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/log/write/frame_summary.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/produce.h"
 #include "broker/api/throttling.h"
@@ -174,6 +175,10 @@ static void on_appended(struct replica_append *append)
 {
     struct produce_part *part = append->ctx;
     struct produce *produce = part->produce;
+    cpu_cache_load(part->out, sizeof *part->out);
+    cpu_cache_load(produce, sizeof *produce);
+    cpu_cache_load(part->in->records.data, BATCH_HEADER_BYTES);
+    cpu_cache_load(produce->request, sizeof *produce->request);
     const struct produce_request *body = produce->request->body;
     ASSERT(part->waiting);
     part->waiting = false;

@@ -10,13 +10,14 @@
 #include "broker/metrics/samples.h"
 #include "broker/os/mailbox.h"
 #include "broker/os/network_thread.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/frame.h"
 
 /* A thread's descriptors are its mailbox and libuv's epoll instance, eventfd and signal pipe. */
 enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
 /* A returning connection costs the event loop several system calls, so few return at a time. */
 enum { CHECK_INTERVAL_MS = 100, RECALLS_PER_CHECK = 256 };
-enum { CACHE_LINE_BYTES = 64, CACHE_LINES_AHEAD = 5 };
+enum { LOAD_AHEAD_BYTES = 320 };
 
 struct inbox_entry {
     struct list node;
@@ -216,13 +217,6 @@ static void handle_event(struct network_threads *all, struct network_event *even
     event_release(event);
 }
 
-static void load_into_cpu_cache(const void *object)
-{
-    for (size_t i = 0; object != NULL && i < CACHE_LINES_AHEAD; i++) {
-        __builtin_prefetch((const void *)((uintptr_t)object + i * CACHE_LINE_BYTES));
-    }
-}
-
 static void on_events(void *all, void *messages, size_t size)
 {
     struct network_event *events = messages;
@@ -231,8 +225,8 @@ static void on_events(void *all, void *messages, size_t size)
         /* Another core has written these, so the loop would wait for each cache line in turn. */
         if (i + 1 < count && events[i + 1].kind == EVENT_FRAME) {
             __builtin_prefetch(events[i + 1].conn);
-            load_into_cpu_cache(events[i + 1].input.frame);
-            load_into_cpu_cache(events[i + 1].input.annotation);
+            cpu_cache_load(events[i + 1].input.frame, LOAD_AHEAD_BYTES);
+            cpu_cache_load(events[i + 1].input.annotation, LOAD_AHEAD_BYTES);
         }
         handle_event(all, &events[i]);
     }
