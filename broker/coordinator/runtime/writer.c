@@ -3,7 +3,7 @@
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
 
-enum { FULL_BATCH_BYTES = 256 << 10 };
+enum { FULL_BATCH_BYTES = 256 << 10, INITIAL_BUFFER_BYTES = 1 << 10 };
 
 struct coordinator_batch coordinator_batch_of(struct coordinator_shard *shard)
 {
@@ -28,6 +28,14 @@ size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard)
     return log != NULL ? (size_t)log_configuration(log)->max_message_bytes : FULL_BATCH_BYTES;
 }
 
+/* Most batches then fit without the buffer growing five times. */
+static void allocate_initial_buffer(struct bytes *buffer)
+{
+    if (buffer->data == NULL) {
+        *buffer = (struct bytes){mem_alloc(INITIAL_BUFFER_BYTES), 0, INITIAL_BUFFER_BYTES};
+    }
+}
+
 void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
                            const struct wire_message *key_schema, const void *key,
                            const struct wire_message *value_schema, int16_t value_version,
@@ -41,6 +49,8 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
         return;
     }
     struct wire_out *out = &batch->scratch;
+    allocate_initial_buffer(&out->bytes);
+    allocate_initial_buffer(&batch->builder.records.bytes);
     out->bytes.size = 0;
     wire_put_i16(out, type);
     batch->encoding_failed |= wire_encode(key_schema, 0, key, out) != ERR_NONE;
