@@ -11,7 +11,7 @@
 
 #include "common/base/prelude.h"
 
-enum { MEM_CACHE_BLOCK_MAX_BYTES = 4096, MEM_CACHE_THREAD_BYTES = 256 << 10 };
+enum { MEM_CACHE_BLOCK_MAX_BYTES = 4096, MEM_CACHE_THREAD_BYTES = 512 << 10 };
 
 /* Sets the most bytes that the depot and the attached threads keep together; initially 0. */
 void mem_cache_set_limit(size_t bytes);
