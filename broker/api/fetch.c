@@ -608,6 +608,33 @@ static int64_t remaining_bytes(const struct fetch *fetch)
     return byte_limit(fetch) - fetch->bytes;
 }
 
+/* Checks and reads one partition. Returns false if on_read() will continue the pass. */
+static bool visit_partition(struct fetch *fetch, struct fetch_part *part)
+{
+    struct fetch_set *set = fetch->set;
+    if (fetch_progress_is_paused(&part->progress)) {
+        return true;
+    }
+    int64_t room = fetch_progress_room_bytes(&part->progress, &set->window) - fetch->bytes;
+    /* Every append starts a pass, which must not check all the backlog of a slow follower. */
+    if (part->awaits_window && room <= 0) {
+        list_push(&set->due, &part->due);
+        return true;
+    }
+    fetch->current = part;
+    struct replica *replica = check_partition(fetch, part);
+    part->awaits_window = set->is_pipelined && replica != NULL && room <= 0 && !part->changed;
+    int64_t left = remaining_bytes(fetch);
+    if (replica != NULL && fetch->quota_bytes > 0 && room > 0 && (left > 0 || fetch->bytes == 0)) {
+        if (!start_read(fetch, part, replica, MIN(left, room))) {
+            return false;
+        }
+        apply_read_result(fetch);
+    }
+    requeue_current(fetch, replica != NULL);
+    return true;
+}
+
 static void continue_pass(struct long_poll *poll)
 {
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
@@ -629,25 +656,9 @@ static void continue_pass(struct long_poll *poll)
         if (++checks > min_checks && long_poll_yields(poll, checks)) {
             return;
         }
-        fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
-        list_remove(&fetch->current->due);
-        const struct fetch_progress *progress = &fetch->current->progress;
-        if (fetch_progress_is_paused(progress)) {
-            fetch->current = NULL;
-            continue;
+        if (!visit_partition(fetch, CONTAINER_OF(list_pop(&fetch->todo), struct fetch_part, due))) {
+            return;
         }
-        struct replica *replica = check_partition(fetch, fetch->current);
-        int64_t left = remaining_bytes(fetch);
-        int64_t room = fetch_progress_room_bytes(progress, &fetch->set->window) - fetch->bytes;
-        if (replica != NULL && fetch->quota_bytes > 0 && room > 0 &&
-            (left > 0 || fetch->bytes == 0)) {
-            if (!start_read(fetch, fetch->current, replica, MIN(left, room))) {
-                /* The read is asynchronous; on_read() continues with the remaining partitions. */
-                return;
-            }
-            apply_read_result(fetch);
-        }
-        requeue_current(fetch, replica != NULL);
     }
     end_pass(fetch);
 }

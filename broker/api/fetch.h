@@ -27,8 +27,8 @@ struct fetch_result {
     struct api_range range;
     int64_t record_count; /* The offsets that `range` spans, from progress.next_offset on. */
     int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
-    int32_t
-        previous_epoch; /* For a pipelined set, the leader epoch of the offset before `range`. */
+    /* For a pipelined set, the leader epoch of the offset before `range`. */
+    int32_t previous_epoch;
     struct replica_fetch follower;
 };
 
@@ -48,6 +48,8 @@ struct fetch_part {
     bool changed;            /* The replica has changed since the last check. */
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
     bool topic_was_known;
+    bool is_probe_recorded; /* The replica has noted the offset of the follower's latest probe. */
+    bool awaits_window;     /* Only a full window keeps the partition in set->due. */
     struct fetch_result *result; /* NULL unless the partition is in fetch->touched. */
     struct uuid topic_id;        /* Zero if the topic is unknown. */
     /* The high watermark and log start offset that were last sent in this fetch session. Both are

@@ -81,6 +81,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->current_leader_epoch = requested->current_leader_epoch;
     fetch->fetch_offset = requested->fetch_offset;
     fetch->sent_offset = part->progress.next_offset;
+    fetch->continues_probe = part->set->is_pipelined && part->is_probe_recorded;
     fetch->last_fetched_epoch = requested->last_fetched_epoch;
     fetch->log_start_offset = requested->log_start_offset;
     fetch->clean_offset = requested->clean_offset;
@@ -104,6 +105,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
         return false;
     }
     bool more = replica_follower_fetch(replica, fetch);
+    part->is_probe_recorded |= fetch->recorded;
     if (fetch->error != KAFKA_NONE) {
         fetch_error(part, fetch->error);
         if (fetch->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {

@@ -7,6 +7,7 @@
 
 void fetch_part_queue(struct fetch_part *part)
 {
+    part->awaits_window = false;
     if (list_empty(&part->due)) {
         list_push(&part->set->due, &part->due);
     }
@@ -154,6 +155,7 @@ static void reposition(struct fetch_part *part, const struct fetch_request_parti
     if (part->set->is_pipelined) {
         part->sent_high_watermark = -1; /* The follower ignores the responses in flight. */
     }
+    part->is_probe_recorded = false;
     fetch_progress_reset(&part->progress, &part->set->window, requested->fetch_offset);
 }
 

@@ -377,7 +377,10 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         fill_offsets(replica, fetch);
         return false;
     }
-    if (!fetch->recorded) {
+    /* A partition that changes its fetcher is briefly in two sessions. The new session does not
+     * repeat its offset, so a late request of the old one must not replace it. */
+    bool is_outdated = fetch->continues_probe && fetch->fetch_offset < follower->end;
+    if (!fetch->recorded && !is_outdated) {
         fetch->recorded = true;
         bool start_changed = follower->log_start != fetch->log_start_offset;
         record_fetch(replica, follower, fetch);

@@ -350,6 +350,8 @@ struct replica_fetch {
     /* The end of the records that are on their way to the follower, in a pipelined session. The
      * call raises it to fetch_offset. */
     int64_t sent_offset;
+    /* The offset continues an earlier probe of a pipelined session, so it cannot have fallen. */
+    bool continues_probe;
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
     int64_t clean_offset;         /* See broker/log/cleaner/removal.h; 0 if absent. */
