@@ -52,21 +52,29 @@ static void back_up(int count)
 }
 
 /* A NULL value gives a tombstone. */
-static void back_up_key(const char *key, const char *value)
+static void back_up_batch(const char *key, const char *value, int count)
 {
     struct produce_request *request = new_produce_request(&f.arena, -1, 1);
     struct batch_builder builder;
     LOCAL_BYTES(batch);
     batch_builder_init(&builder);
-    batch_builder_add(&builder, env_wall_ms(brokers_replica(t, 1, "t")->manager->env),
-                      (struct wire_bytes){(const uint8_t *)key, wire_str(key).size},
-                      (struct wire_bytes){(const uint8_t *)value, wire_str(value).size}, NULL, 0);
+    for (int i = 0; i < count; i++) {
+        batch_builder_add(&builder, env_wall_ms(brokers_replica(t, 1, "t")->manager->env),
+                          (struct wire_bytes){(const uint8_t *)key, wire_str(key).size},
+                          (struct wire_bytes){(const uint8_t *)value, wire_str(value).size}, NULL,
+                          0);
+    }
     assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
     request->topic_data.items->partition_data.items->records.data = batch.data;
     request->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
     assert_int_equal(produce_error(call_leader(&f, "t", WIRE_PRODUCE, 9, request)), KAFKA_NONE);
     batch_builder_free(&builder);
     brokers_run(t, BACKUP_MS);
+}
+
+static void back_up_key(const char *key, const char *value)
+{
+    back_up_batch(key, value, 1);
 }
 
 static void stop_follower(void)
@@ -81,7 +89,7 @@ static void fall_behind(void)
     back_up(OLD);
     stop_follower();
     back_up(5);
-    back_up(5);
+    back_up_batch("key", "value", 5); /* A roll between two batches would split LAST_SEGMENT. */
 }
 
 /* Kills the leader, and elects the stopped replica. */
