@@ -11,6 +11,7 @@
 #include "tests/sim/faults/missing_disks.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/checkers/store_recovery.h"
 #include "tests/sim/workloads/disaster.h"
 
@@ -166,7 +167,7 @@ static void set_fetchers(struct server *server)
                (int64_t[]){16, 16, 16, 2, 16, 32, 1}[choice % 7]);
     set_number(server, "num.replica.fetchers", (int64_t[]){1, 1, 3}[choice / 7 % 3]);
     set_number(server, "replica.fetch.response.max.bytes",
-               (int64_t[]){10 << 20, 10 << 20, 10 << 20, 16 << 10}[choice / 21 % 4]);
+               (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5]);
 }
 
 static void set_metadata(struct server *server)
@@ -602,6 +603,9 @@ static enum sim_crash effective_crash_kind(const struct server *server, enum sim
 void server_crash(struct server *server, enum sim_crash how)
 {
     if (server->broker != NULL) {
+        if (how != SIM_KILL) {
+            pipelining_on_power_failure(server);
+        }
         sim_node_crash(server->node, effective_crash_kind(server, how));
         handle_exit(server);
     }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/simulation.h"
 
 #ifdef __SANITIZE_ADDRESS__
@@ -271,6 +272,10 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu confirmed purges", (unsigned long long)t->confirmed_purges);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
+    printf("; with pipelined responses in flight: %" PRIu64 " leader changes, %" PRIu64
+           " truncations, %" PRIu64 " power failures, %" PRIu64 " full windows",
+           t->pipelining.leader_changes, t->pipelining.truncations, t->pipelining.power_failures,
+           t->pipelining.full_windows);
     print_tiering(&t->tiering);
     printf("; disasters:");
     for (int i = 0; i < DISASTER_STATS; i++) {
@@ -366,6 +371,7 @@ int main(int argc, char **argv)
         exemptions_print_counts();
     }
     print_summary(&stats, failures);
-    bool met = !a.phases || (phase_report(&stats) && report_healing_coverage(&stats));
+    bool met = !a.phases || (phase_report(&stats) && report_healing_coverage(&stats) &&
+                             pipelining_report_coverage(&stats.pipelining));
     return failures > 0 || !met || (a.blackouts > 0 && !enough) ? 1 : 0;
 }

@@ -8,6 +8,7 @@
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -679,6 +680,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     struct simulation *run = mem_zalloc(sizeof *run);
     simulation_init(run, options, disaster, stats);
     lost_records_begin(run);
+    pipelining_observe(run);
     run_phases(run);
     struct disaster *next = disaster != NULL && !has_ended(run) ? disaster_strike(run) : NULL;
     healing_scenario_end(run);
@@ -700,6 +702,7 @@ static struct disaster *run_cluster(const struct simulation_options *options,
     stats->fetched_snapshots += checker_fetched_snapshots(run->checker);
     stats->acked += history_acked_count(run->history);
     stats->reads += history_read_count(run->history);
+    pipelining_observe(NULL);
     simulation_fini(run);
     mem_free(run);
     return next;

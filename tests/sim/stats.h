@@ -141,6 +141,14 @@ enum disaster_stat {
         DISASTER_STATS
 };
 
+/* Events that met pipelined responses in flight (checkers/pipelining.c). */
+struct pipelining_stats {
+    uint64_t leader_changes;
+    uint64_t truncations;
+    uint64_t power_failures;
+    uint64_t full_windows;
+};
+
 struct run_stats {
     uint64_t seeds;
     uint64_t clusters; /* Runs with more than one server. */
@@ -166,6 +174,7 @@ struct run_stats {
     uint64_t share_deliveries;
     uint64_t share_acks; /* Confirmed acknowledgements of single records. */
     struct tiering_stats tiering;
+    struct pipelining_stats pipelining;
     uint64_t healing[HEALING_STATS];
     uint64_t disasters[DISASTER_STATS];
     uint64_t events;
