@@ -713,6 +713,207 @@ static void test_cancelled_full_fetch_leaves_no_session(void **state)
     fixture_free(p);
 }
 
+/* A pipelined session of broker 2. */
+struct pipeline {
+    struct fixture *p;
+    struct raw_conn *conn;
+    struct fetch_request *request;
+    int32_t oldest_id; /* The correlation id of the next response. */
+};
+
+static struct pipeline open_pipeline(struct fixture *p, struct raw_conn *conn, int64_t offset)
+{
+    struct fetch_request *r = fetch_as(p, 2, p->epoch, offset);
+    r->session_epoch = 0;
+    r->is_pipelined = true;
+    r->max_wait_ms = 0;
+    int32_t id = raw_conn_send(conn, WIRE_FETCH, 18, r);
+    const struct fetch_response *out = raw_conn_receive(conn, WIRE_FETCH, 18, id, &p->arena);
+    assert_int_equal(out->later_requests, 0);
+    r->session_id = out->session_id;
+    r->max_wait_ms = WAIT_MS;
+    r->topics.items->partitions.items->is_replicating = true;
+    return (struct pipeline){p, conn, r, id + 1};
+}
+
+/* Returns a session in which the record at offset 0 is in flight. */
+static struct pipeline begin_pipeline(void)
+{
+    struct fixture *p = fixture_new(1);
+    produce(p);
+    return open_pipeline(p, p->follower, 0);
+}
+
+/* Sends `count` requests, of which the first lists the partition unless `offset` is -1. */
+static void report(struct pipeline *s, int64_t offset, int count)
+{
+    s->request->topics.items->partitions.items->fetch_offset = offset;
+    for (int i = 0; i < count; i++) {
+        s->request->topics.count = i == 0 && offset >= 0;
+        s->request->session_epoch++;
+        raw_conn_send(s->conn, WIRE_FETCH, 18, s->request);
+    }
+    one_broker_run(s->p->server, 50);
+}
+
+static const struct fetch_response *next_response(struct pipeline *s)
+{
+    assert_false(is_waiting(s->conn));
+    return raw_conn_receive(s->conn, WIRE_FETCH, 18, s->oldest_id++, &s->p->arena);
+}
+
+static const struct fetch_response_partition *next_entry(struct pipeline *s)
+{
+    const struct fetch_response *out = next_response(s);
+    assert_int_equal(out->responses.count, 1);
+    return out->responses.items->partitions.items;
+}
+
+static struct replica *leader_of(const struct fixture *p)
+{
+    return replicas_find(p->server->broker->replicas, &p->topic_id, 0);
+}
+
+static void test_only_durable_offsets_move_the_high_watermark(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    report(&s, 0, 4);
+    for (int64_t offset = 1; offset <= 2; offset++) {
+        produce(s.p);
+        const struct fetch_response_partition *part = next_entry(&s);
+        assert_int_equal(part->start_offset, offset);
+        assert_int_equal(part->previous_epoch, replica_leader_epoch(leader_of(s.p)));
+    }
+    assert_int_equal(replica_high_watermark(leader_of(s.p)), 0);
+    assert_true(is_waiting(s.p->producer));
+    report(&s, 2, 1); /* Two earlier requests are still waiting. */
+    assert_int_equal(replica_high_watermark(leader_of(s.p)), 2);
+    assert_int_equal(next_response(&s)->later_requests, 2);
+    fixture_free(s.p);
+}
+
+static void test_window_limits_the_records_in_flight(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    int64_t batch_bytes = log_bytes(replica_log(leader_of(s.p)));
+    s.request->max_bytes = (int32_t)(4 * batch_bytes);
+    for (int i = 0; i < 9; i++) {
+        produce(s.p);
+    }
+    report(&s, 0, 4);
+    assert_int_equal(next_entry(&s)->records.size, 2 * batch_bytes);
+    /* Further passes neither send nor check the partition. */
+    const struct fetch_sessions *sessions = s.p->server->broker->api.fetch_sessions;
+    uint64_t checks = fetch_sessions_check_count(sessions);
+    report(&s, -1, 4);
+    assert_true(is_waiting(s.conn));
+    assert_int_equal(fetch_sessions_check_count(sessions), checks);
+    report(&s, 1, 1); /* This frees too little, but counts at once. */
+    assert_int_equal(replica_high_watermark(leader_of(s.p)), 1);
+    report(&s, 3, 1);
+    assert_int_equal(next_entry(&s)->start_offset, 3);
+    fixture_free(s.p);
+}
+
+static void test_error_is_sent_once_for_each_probe(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    s.request->topics.items->partitions.items->is_replicating = false;
+    report(&s, 9, 4);
+    assert_int_equal(next_entry(&s)->error_code, KAFKA_OFFSET_OUT_OF_RANGE);
+    assert_true(is_waiting(s.conn));
+    report(&s, 0, 1);
+    assert_true(next_entry(&s)->records.size > 0);
+    produce(s.p);
+    assert_true(is_waiting(s.conn)); /* The follower has not accepted those records yet. */
+    fixture_free(s.p);
+}
+
+static void test_too_many_waiting_requests_end_the_oldest(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    report(&s, 0, REPLICA_FETCHES_WAITING_MAX);
+    assert_true(is_waiting(s.conn));
+    report(&s, -1, 3);
+    assert_int_equal(s.conn->received - s.conn->consumed, 3);
+    fixture_free(s.p);
+}
+
+static void test_another_api_ends_the_waits(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    report(&s, 0, 5);
+    raw_conn_send(s.conn, WIRE_LIST_OFFSETS, 5, request_new(WIRE_LIST_OFFSETS, &s.p->arena));
+    report(&s, 1, 1);
+    assert_true(acknowledged(s.p));
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(next_response(&s)->error_code, KAFKA_NONE);
+    }
+    fixture_free(s.p);
+}
+
+static void test_closed_connection_ends_a_pipelined_session(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    report(&s, 0, 3);
+    s.conn = raw_conn_new(s.p->server);
+    report(&s, -1, 3);
+    raw_conn_free(s.conn);
+    one_broker_run(s.p->server, 100);
+    assert_int_equal(fetch_sessions_count(s.p->server->broker->api.fetch_sessions), 0);
+    s.conn = s.p->follower;
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(next_response(&s)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    }
+    fixture_free(s.p);
+}
+
+static void test_new_session_answers_the_waiting_requests(void **state UNUSED)
+{
+    struct pipeline s = begin_pipeline();
+    report(&s, 0, 3);
+    s.request->session_epoch = -1; /* The next request is a full fetch. */
+    report(&s, 0, 1);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(next_response(&s)->later_requests, -1);
+    }
+    assert_true(next_entry(&s)->records.size > 0);
+    assert_int_equal(fetch_sessions_count(s.p->server->broker->api.fetch_sessions), 1);
+    fixture_free(s.p);
+}
+
+/* Three responses are always in flight, for twice replica.lag.time.max.ms. The follower then keeps
+ * sending requests, but stores nothing. */
+static void test_follower_stays_in_the_isr_while_it_stores_records(void **state UNUSED)
+{
+    enum { SECONDS = 60 };
+    struct pipeline s = begin_pipeline();
+    for (int64_t i = 0; i < 2 * SECONDS; i++) {
+        report(&s, i < 2 ? 0 : MIN(i - 2, SECONDS), 2);
+        produce(s.p);
+        one_broker_run(s.p->server, 850);
+        assert_true(i > SECONDS || replica_isr_count(leader_of(s.p)) == 2);
+    }
+    assert_int_equal(replica_isr_count(leader_of(s.p)), 1);
+    fixture_free(s.p);
+}
+
+/* The partition has moved to another fetcher, whose requests overtake those of the first. */
+static void test_only_a_probe_lowers_the_followers_offset(void **state UNUSED)
+{
+    struct pipeline old = begin_pipeline();
+    struct read_replica readers[2];
+    struct pipeline moved = open_pipeline(old.p, old.p->consumer, 1);
+    report(&old, 0, 1);
+    assert_int_equal(replica_list_read_replicas(leader_of(old.p), 0, readers), 1);
+    assert_int_equal(readers[0].end, 1);
+    moved.request->topics.items->partitions.items->is_replicating = false;
+    report(&moved, 0, 1);
+    assert_int_equal(replica_list_read_replicas(leader_of(old.p), 0, readers), 1);
+    assert_int_equal(readers[0].end, 0);
+    fixture_free(old.p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -731,6 +932,15 @@ int main(void)
         cmocka_unit_test(test_fenced_follower_is_rechecked_once_unfenced),
         cmocka_unit_test(test_incremental_response_is_bounded_and_fair),
         cmocka_unit_test(test_cancelled_full_fetch_leaves_no_session),
+        cmocka_unit_test(test_only_durable_offsets_move_the_high_watermark),
+        cmocka_unit_test(test_window_limits_the_records_in_flight),
+        cmocka_unit_test(test_error_is_sent_once_for_each_probe),
+        cmocka_unit_test(test_too_many_waiting_requests_end_the_oldest),
+        cmocka_unit_test(test_another_api_ends_the_waits),
+        cmocka_unit_test(test_closed_connection_ends_a_pipelined_session),
+        cmocka_unit_test(test_new_session_answers_the_waiting_requests),
+        cmocka_unit_test(test_follower_stays_in_the_isr_while_it_stores_records),
+        cmocka_unit_test(test_only_a_probe_lowers_the_followers_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -517,15 +517,15 @@ static void test_returning_broker_catches_up(void **state)
 static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms, int64_t within_ms)
 {
     crash(3, SIM_POWER);
-    produce(1, 200, 2900);
+    produce(1, sync_ms > 0 ? 600 : 200, 2900);
     nodes_start(server(3));
     AWAIT(replica_at(3) != NULL, 2 * SESSION_MS);
     sim_path_set(
         server(1)->node, server(3)->node,
         (struct sim_path){.delay_min_us = 100, .delay_max_us = 100, .bytes_per_ms = bytes_per_ms});
     slow_syncs(3, sync_ms);
-    /* With the default window, the whole backlog would be in flight at once. */
-    replicas_set_fetchers(server(3)->broker->replicas, 1, 9000);
+    /* The window holds ten responses, as with the defaults, and not the whole backlog. */
+    replicas_set_fetchers(server(3)->broker->replicas, 1, 30000);
     AWAIT(isr_count(0) == BROKERS, 5000);
     run(500);
     produce(0, 1, 100); /* A log's first commit after a start takes an extra sync. */

@@ -2,6 +2,7 @@
  * partitions that change. */
 #include "broker/api/fetch_session.h"
 #include "broker/memory/budget.h"
+#include "broker/replica/fetcher_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
@@ -106,12 +107,48 @@ static void test_catching_up_checks_each_partition_a_few_times(void **state)
     three_brokers_free(t);
 }
 
+enum { PARTITIONS_PER_LEADER = 6 };
+
+static void check_fetchers(struct three_brokers *t, int expected_count)
+{
+    brokers_run(t, 2000);
+    brokers_produce(t, "t", 3);
+    const struct rpc_connection *previous = NULL;
+    int count = 0;
+    LIST_FOREACH_ENTRY(fetcher, &brokers_get(t, 1)->broker->replicas->fetchers, struct fetcher,
+                       node) {
+        if (fetcher->source == 2 && fetcher->call_count > 0) {
+            const struct fetch_call *call =
+                CONTAINER_OF(fetcher->calls.next, struct fetch_call, node);
+            assert_int_equal(fetcher->session_count, PARTITIONS_PER_LEADER / expected_count);
+            assert_ptr_not_equal(call->rpc.connection, previous);
+            previous = call->rpc.connection;
+            count++;
+        }
+    }
+    assert_int_equal(count, expected_count);
+}
+
+static void test_partitions_are_divided_over_the_fetchers(void **state UNUSED)
+{
+    struct three_brokers *t =
+        three_brokers_new_with(1, THREE_BROKERS, (const char *[]){"num.replica.fetchers=2", NULL});
+    create_topic(t, "t", THREE_BROKERS * PARTITIONS_PER_LEADER);
+    check_fetchers(t, 2);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "num.replica.fetchers", "3");
+    check_fetchers(t, 3);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "num.replica.fetchers", "1");
+    check_fetchers(t, 1);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_partitions_do_not_touch_idle_ones),
         cmocka_unit_test(test_expired_session_is_freed_in_slices),
         cmocka_unit_test(test_catching_up_checks_each_partition_a_few_times),
+        cmocka_unit_test(test_partitions_are_divided_over_the_fetchers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

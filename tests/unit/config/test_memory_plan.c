@@ -171,6 +171,18 @@ static void disk_threads_fit_the_machine(void **state)
     }
 }
 
+static void fetchers_share_the_memory_of_replication(void **state UNUSED)
+{
+    assert_true(FITS(256, NULL));
+    int64_t window_bytes = VALUE(REPLICA_FETCH);
+    assert_true(FITS(256, "num.replica.fetchers=4"));
+    assert_in_range(VALUE(REPLICA_FETCH), window_bytes / 5, window_bytes / 3);
+    assert_true(FITS(64 << 10, "num.replica.fetchers=4"));
+    assert_int_equal(VALUE(REPLICA_FETCH), MIB(10));
+    assert_true(FITS(32, "num.replica.fetchers=2147483647"));
+    assert_int_equal(memory_plan_replica_fetchers(bs), 16);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +192,7 @@ int main(void)
         cmocka_unit_test(disk_threads_fit_the_machine),
         cmocka_unit_test(harmless_settings_are_accepted),
         cmocka_unit_test(dynamic_values_take_memory_only_from_what_can_shrink),
+        cmocka_unit_test(fetchers_share_the_memory_of_replication),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);
     broker_settings_free(bs);
