@@ -170,6 +170,14 @@ static void set_fetchers(struct server *server)
                (int64_t[]){10 << 20, 1 << 10, 10 << 20, 10 << 20, 16 << 10}[choice % 5]);
 }
 
+static void set_consumer_timeouts(struct server *server)
+{
+    set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.consumer.heartbeat.interval.ms", 250);
+    set_number(server, "group.consumer.min.heartbeat.interval.ms", 250);
+}
+
 static void set_metadata(struct server *server)
 {
     uint64_t seed = server->simulation->seed;
@@ -415,10 +423,7 @@ void server_configure(struct server *server, const char *voters)
                40 * (int64_t)(run->seed / 3 % 4));
     set_metadata(server);
     set_fetchers(server);
-    set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
-    set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
-    set_number(server, "group.consumer.heartbeat.interval.ms", 250);
-    set_number(server, "group.consumer.min.heartbeat.interval.ms", 250);
+    set_consumer_timeouts(server);
     set_number(server, "group.streams.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.streams.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.streams.heartbeat.interval.ms", 250);

@@ -94,12 +94,27 @@ static void many_responses_are_never_released_early(void **state UNUSED)
     assert_null(progress.inflights);
 }
 
+static void small_responses_wait_for_an_acknowledgement(void **state UNUSED)
+{
+    struct fetch_window window = {.limit_bytes = 10 << 20, .partition_max_responses = 2};
+    struct fetch_progress progress = {.state = PROGRESS_REPLICATING};
+    fetch_progress_send(&progress, &window, 1, RESPONSE_BYTES);
+    assert_false(fetch_progress_is_paused(&progress));
+    fetch_progress_send(&progress, &window, 2, RESPONSE_BYTES);
+    assert_true(fetch_progress_is_paused(&progress));
+    fetch_progress_acknowledge(&progress, &window, 1);
+    fetch_progress_send(&progress, &window, 3, 1 << 20);
+    assert_false(fetch_progress_is_paused(&progress));
+    fetch_progress_reset(&progress, &window, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_change_the_state),
         cmocka_unit_test(a_partition_takes_half_of_the_free_window),
         cmocka_unit_test(many_responses_are_never_released_early),
+        cmocka_unit_test(small_responses_wait_for_an_acknowledgement),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
