@@ -1,6 +1,8 @@
 /* A page is allocated at its exact size, because most logs have only a few producers. */
 #include "broker/log/format/producer_table.h"
 
+#include "common/base/cpu_cache.h"
+
 static size_t page_bytes(int count)
 {
     return sizeof(struct producer_page) + (size_t)count * sizeof(struct producer);
@@ -97,11 +99,22 @@ size_t producer_table_page_of(const struct producer_table *table, int64_t id)
     return after > 0 ? after - 1 : 0;
 }
 
+_Static_assert(PRODUCERS_PER_PAGE == 4 * 4 * 4, "search_page needs a power of 4");
+
 /* Sets *at to the position that `id` has or would get, and returns true if it is present. */
 static bool search_page(const struct producer_page *page, int64_t id, int *at)
 {
-    int low = BISECT(i, page->count, page->items[i].id < id);
+    /* Nearly every probe misses the CPU's cache. Unlike the probes of a binary search, the three of
+     * one step do not wait for each other. */
+    int low = 0;
+    for (int step = PRODUCERS_PER_PAGE; step > 0; step /= 4) {
+        int end = MIN(low + 3 * step, page->count);
+        for (int i = low + step - 1; i < end; i += step) {
+            low += step * (page->items[i].id < id);
+        }
+    }
     *at = low;
+    cpu_cache_load(&page->items[low], sizeof *page->items);
     return low < page->count && page->items[low].id == id;
 }
 
