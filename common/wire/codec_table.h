@@ -30,6 +30,9 @@ enum wire_field_flags {
     WIRE_OLD_STRING = 1 << 4
 };
 
+/* The most tagged fields of one struct. The generated tables check it. */
+enum { WIRE_TAGGED_FIELDS_MAX = 64 };
+
 struct wire_field {
     const char *name;
     uint8_t kind;

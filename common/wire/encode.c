@@ -201,50 +201,48 @@ static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
                      wire_field_is_default(field, at + field->offset));
 }
 
-/* Returns the tagged field with the lowest tag above `after`, or NULL. Private tags are large
- * numbers, so the encoder cannot try every tag in turn. */
-static const struct wire_field *next_tagged_field(const struct wire_struct *type, int16_t version,
-                                                  int16_t after)
+/* Encodes the value in place, after one byte for its size. Few values need a longer size. */
+static void put_tagged_field(struct encoder *e, const struct wire_field *f, const void *at)
 {
-    const struct wire_field *next = NULL;
-    FOR_EACH(f, type->fields, type->count) {
-        if (wire_field_is_tagged(f, version) && f->tag > after &&
-            (next == NULL || f->tag < next->tag)) {
-            next = f;
-        }
+    struct wire_out *out = e->out;
+    size_t splice_count = out->splice_count;
+    wire_put_uvarint(out, (uint64_t)f->tag);
+    size_t size_at = out->bytes.size;
+    wire_put_be(out, 0, 1);
+    put_field(e, f, at);
+    ASSERT(out->splice_count == splice_count); /* tagged fields never hold zero-copy record data */
+    size_t size = out->bytes.size - size_at - 1;
+    if (size < 0x80) {
+        out->bytes.data[size_at] = (uint8_t)size;
+        return;
     }
-    return next;
+    AUTO_FREE void *value = mem_dup(out->bytes.data + size_at + 1, size);
+    out->bytes.size = size_at;
+    wire_put_uvarint(out, size);
+    wire_put_raw(out, value, size);
 }
 
-/* Writes the `count` tagged fields that differ from their defaults. */
-static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from,
-                     uint64_t count)
+/* The tagged fields of a struct that differ from their defaults, in the order of their tags. */
+struct tagged_fields {
+    const struct wire_field *items[WIRE_TAGGED_FIELDS_MAX];
+    int32_t count;
+};
+
+static void add_tagged_field(struct tagged_fields *tagged, const struct wire_field *f)
 {
-    wire_put_uvarint(e->out, count);
-    for (int16_t tag = -1; count > 0;) {
-        const struct wire_field *f = next_tagged_field(type, e->version, tag);
-        ASSERT(f != NULL);
-        tag = f->tag;
-        if (wire_field_is_default(f, from + f->offset)) {
-            continue;
-        }
-        struct wire_out inner = {0};
-        struct encoder sub = {&inner, e->version, e->flexible, e->failed};
-        put_field(&sub, f, from + f->offset);
-        ASSERT(inner.splice_count == 0); /* tagged fields never hold zero-copy record data */
-        wire_put_uvarint(e->out, (uint64_t)tag);
-        wire_put_uvarint(e->out, inner.bytes.size);
-        wire_put_raw(e->out, inner.bytes.data, inner.bytes.size);
-        wire_out_free(&inner);
-        e->failed = sub.failed;
-        count--;
+    ASSERT(tagged->count < WIRE_TAGGED_FIELDS_MAX);
+    int32_t at = tagged->count++;
+    for (; at > 0 && tagged->items[at - 1]->tag > f->tag; at--) {
+        tagged->items[at] = tagged->items[at - 1];
     }
+    tagged->items[at] = f;
 }
 
 static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from)
 {
     const uint8_t *base = from;
-    uint64_t tag_count = 0;
+    struct tagged_fields tagged;
+    tagged.count = 0;
     ASSERT(from != NULL);
     FOR_EACH(f, type->fields, type->count) {
         if (!wire_field_exists(f, e->version)) {
@@ -254,11 +252,14 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
         } else if (!wire_field_is_tagged(f, e->version)) {
             put_field(e, f, base + f->offset);
         } else if (!wire_field_is_default(f, base + f->offset)) {
-            tag_count++;
+            add_tagged_field(&tagged, f);
         }
     }
     if (e->flexible) {
-        put_tags(e, type, base, tag_count);
+        wire_put_uvarint(e->out, (uint64_t)tagged.count);
+        for (int32_t i = 0; i < tagged.count; i++) {
+            put_tagged_field(e, tagged.items[i], base + tagged.items[i]->offset);
+        }
     }
 }
 

@@ -91,6 +91,9 @@ def default_number(field):
 
 
 def emit_fields(out, message, owner, fields, label):
+    tag_count = sum(f.tag >= 0 for f in fields)
+    if tag_count:
+        out.append('_Static_assert(%d <= WIRE_TAGGED_FIELDS_MAX, "%s has too many tags");' % (tag_count, label))
     out.append('static const struct wire_field fields_%s[] = {' % label)
     for f in fields:
         flags = [name for name, on in (
