@@ -50,7 +50,7 @@ void fetch_progress_acknowledge(struct fetch_progress *progress, struct fetch_wi
         return;
     }
     release_below(progress, window, durable_offset);
-    if (progress->state == PROGRESS_PROBE_SENT) {
+    if (progress->state == PROGRESS_WAITING) {
         progress->state = PROGRESS_REPLICATING;
     }
 }
@@ -76,7 +76,7 @@ void fetch_progress_send(struct fetch_progress *progress, struct fetch_window *w
     bool collects = window->partition_max_responses > 0 &&
                     sent->count >= window->partition_max_responses && bytes < LARGE_BYTES;
     if (progress->state == PROGRESS_PROBING || collects) {
-        progress->state = PROGRESS_PROBE_SENT;
+        progress->state = PROGRESS_WAITING;
     }
 }
 
@@ -87,7 +87,7 @@ void fetch_progress_reject(struct fetch_progress *progress)
 
 bool fetch_progress_is_paused(const struct fetch_progress *progress)
 {
-    return progress->state == PROGRESS_PROBE_SENT || progress->state == PROGRESS_REJECTED;
+    return progress->state == PROGRESS_WAITING || progress->state == PROGRESS_REJECTED;
 }
 
 int64_t fetch_progress_room_bytes(const struct fetch_progress *progress,

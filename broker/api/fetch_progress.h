@@ -9,7 +9,7 @@
 
 enum progress_state {
     PROGRESS_PROBING,     /* The leader may send records once, from the follower's fetch offset. */
-    PROGRESS_PROBE_SENT,  /* It has done so, and waits for the follower to list the partition. */
+    PROGRESS_WAITING,     /* The leader has sent records, and waits for an acknowledgement. */
     PROGRESS_REPLICATING, /* The leader sends records as they come, within the window. */
     PROGRESS_REJECTED     /* It has sent an error or a divergence, and waits for a new probe. */
 };

@@ -20,7 +20,7 @@ static const struct step {
 } STEPS[] = {
     {PROBE, 10, PROGRESS_PROBING, 10, 0, false},
     {ACKNOWLEDGE, 5, PROGRESS_PROBING, 5, 0, false}, /* Nothing was sent yet. */
-    {SEND, 20, PROGRESS_PROBE_SENT, 20, 1, true},
+    {SEND, 20, PROGRESS_WAITING, 20, 1, true},
     {ACKNOWLEDGE, 5, PROGRESS_REPLICATING, 20, 1, false},
     {SEND, 30, PROGRESS_REPLICATING, 30, 2, false},
     {SEND, 40, PROGRESS_REPLICATING, 40, 3, false},
@@ -30,9 +30,9 @@ static const struct step {
     {REJECT, 0, PROGRESS_REJECTED, 40, 1, true},
     {ACKNOWLEDGE, 40, PROGRESS_REJECTED, 40, 0, true},
     {PROBE, 35, PROGRESS_PROBING, 35, 0, false},
-    {SEND, 50, PROGRESS_PROBE_SENT, 50, 1, true},
+    {SEND, 50, PROGRESS_WAITING, 50, 1, true},
     {PROBE, 35, PROGRESS_PROBING, 35, 0, false},
-    {SEND, 50, PROGRESS_PROBE_SENT, 50, 1, true},
+    {SEND, 50, PROGRESS_WAITING, 50, 1, true},
     {ACKNOWLEDGE, 51, PROGRESS_PROBING, 51, 0, false}, /* That offset was never sent. */
 };
 
