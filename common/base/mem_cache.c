@@ -6,7 +6,7 @@
 #include <malloc.h>
 enum { IS_SUPPORTED = true };
 #else
-#define malloc_usable_size(block) ((size_t)0)
+#define malloc_usable_size(block) SIZE_MAX
 enum { IS_SUPPORTED = false };
 #endif
 
