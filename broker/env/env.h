@@ -48,7 +48,7 @@ bool env_clock_is_unchecked(const struct env *env);
  * this too. In the simulator it is always 0. */
 int64_t env_thread_cpu_us(const struct env *env);
 /* Returns monotonic time in microseconds, on any thread. It advances during a callback, so use it
- * only for metrics. In the simulator it is always 0. */
+ * only for measurements. In the simulator it is always 0. */
 int64_t env_stopwatch_us(const struct env *env);
 /* Outside the simulator, random values come from the kernel and are fit for cryptographic use. */
 uint64_t env_random(struct env *env);
@@ -207,6 +207,11 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
 /* Advises that the range will be written soon. The file's size and content do not change, but the
  * range may occupy disk space until the file is truncated or deleted. */
 void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
+/* Starts writing a range of the file to the disk, and optionally waits for that (sync_file_range).
+ * A size of 0 extends to the end. This makes nothing durable. The next env_fs_sync_data() reports
+ * any write error. */
+void env_fs_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size,
+                       bool waits);
 /* Evicts the file from the page cache, so that the next read comes from the disk. The kernel keeps
  * pages that are unsynced or in use. */
 void env_fs_evict(struct env_fs *fs, struct env_file *file);
@@ -499,6 +504,9 @@ struct env_fs_ops {
     enum err (*write)(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
     void (*will_write)(struct env_file *file, int64_t at, int64_t size); /* may be NULL */
+    /* May be NULL. */
+    void (*write_back)(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size,
+                       bool waits);
     void (*evict)(struct env_file *file);
     enum err (*sync_data)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*truncate)(struct env_fs *fs, struct env_file *file, int64_t size,

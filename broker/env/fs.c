@@ -58,6 +58,16 @@ void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int
     }
 }
 
+void env_fs_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size,
+                       bool waits)
+{
+    ASSERT(at >= 0 && size >= 0);
+    if (fs->ops->write_back != NULL) {
+        disk_stall_note_operation(fs, DISK_SYNC);
+        fs->ops->write_back(fs, file, at, size, waits);
+    }
+}
+
 void env_fs_evict(struct env_fs *fs, struct env_file *file)
 {
     fs->ops->evict(file);

@@ -75,8 +75,9 @@ void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_m
 enum { LOG_JOURNAL_MIN_BYTES = 64 << 10 };
 /* Lets small writes commit through a write-ahead journal of this size, up to 256 MiB. A smaller
  * size than the minimum is raised to it. The default is 0, for no journal. Call this before a log
- * is opened. log_dir_open replays an existing journal in any case. */
-void log_dir_configure_journal(struct log_dir *dir, int64_t bytes);
+ * is opened. log_dir_open replays an existing journal in any case. memory_bytes limits the
+ * journal's buffers. */
+void log_dir_configure_journal(struct log_dir *dir, int64_t bytes, int64_t memory_bytes);
 /* Writes and syncs meta.properties in an unformatted directory, then calls `done`. */
 void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta, log_done_fn *done,
                     void *ctx);

@@ -108,6 +108,7 @@ struct log_truncation {
 struct log_commit {
     struct sync_member sync;
     int64_t end_offset;           /* the log end offset when the running sync started */
+    int64_t pending_bytes;        /* written since the last commit started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
 };

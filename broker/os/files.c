@@ -591,6 +591,7 @@ const struct env_fs_ops os_fs_ops = {
     .read_cached = fs_read_cached,
     .write = fs_write,
     .will_write = fs_will_write,
+    .write_back = os_write_back,
     .evict = fs_evict,
     .sync_data = fs_sync_data,
     .truncate = fs_truncate,

@@ -1,5 +1,6 @@
 /* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call is registered with
  * env/fsync_error_tracker.h, so that no caller can miss a write error. */
+#include <fcntl.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -108,6 +109,22 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
     }
     os_sync_record_duration(os, start_us);
     return sync_tracker_end(&os->syncs.tracker, fs, &call, result, path, text);
+}
+
+/* The call can consume the file's write error, so the tracker keeps it for the next sync. */
+void os_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size, bool waits)
+{
+    struct stat st;
+    if (fstat(os_file_fd(file), &st) != 0) {
+        return;
+    }
+    struct sync_call call;
+    sync_tracker_begin(&syncs_of(fs)->tracker, fs, &call, target_of(SYNC_FILE, &st));
+    unsigned flags = SYNC_FILE_RANGE_WRITE | (waits ? SYNC_FILE_RANGE_WAIT_AFTER : 0);
+    int errnum = sync_file_range(os_file_fd(file), at, size, flags) == 0 ? 0 : errno;
+    bool is_unavailable = errnum == ENOSYS || errnum == EPERM; /* in some sandboxes */
+    enum err result = errnum == 0 || is_unavailable ? ERR_NONE : err_from_errno(errnum);
+    (void)sync_tracker_end(&syncs_of(fs)->tracker, fs, &call, result, os_file_path(file), NULL);
 }
 
 void os_sync_forget(struct env_fs *fs, const struct stat *st)

@@ -295,7 +295,8 @@ static void open_dirs(struct broker *broker)
         module_config_apply_log_dir(broker, broker->dirs[i]);
         configure_checkpoints(broker, broker->dirs[i]);
         log_dir_configure_journal(broker->dirs[i],
-                                  settings_int(broker->settings->values, "log.journal.bytes"));
+                                  settings_int(broker->settings->values, "log.journal.bytes"),
+                                  memory_plan_value(broker->settings, PLANNED_JOURNAL));
     }
 }
 

@@ -161,6 +161,7 @@ void log_dir_free(struct log_dir *dir)
     scrubber_free(dir);
     sync_group_fini(&dir->partition_creator);
     sync_group_fini(&dir->epoch_writer);
+    sync_group_fini(&dir->small_committer);
     journal_fini(dir);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_fini(&dir->committers[i]);

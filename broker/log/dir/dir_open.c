@@ -714,6 +714,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);
     dir->bulk_queue = env_disk_queue_open(env, ENV_WORKER_BULK, dir->path);
     journal_init(dir);
+    sync_group_init(&dir->small_committer, dir, &group_commit_ops, ENV_WORKER_COMMIT);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_init(&dir->committers[i], dir,
                         i == ENV_WORKER_JOURNAL ? &journal_commit_ops : &group_commit_ops,

@@ -22,6 +22,7 @@ int64_t log_dir_pending_io_ms(const struct log_dir *dir)
     int64_t now_ms = env_now_ms(dir->env);
     int64_t start_ms = earlier_start_ms(&dir->partition_creator, now_ms);
     start_ms = earlier_start_ms(&dir->epoch_writer, start_ms);
+    start_ms = earlier_start_ms(&dir->small_committer, start_ms);
     for (int i = 0; i < ENV_WORKERS; i++) {
         start_ms = earlier_start_ms(&dir->writers[i], start_ms);
         start_ms = earlier_start_ms(&dir->committers[i], start_ms);

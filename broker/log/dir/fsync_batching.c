@@ -4,6 +4,12 @@
 
 #include "broker/log/log_internal.h"
 
+struct part_task {
+    struct task task;
+    struct sync_round *round;
+    struct sync_part part;
+};
+
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
 {
     return sync_count >= SYNCFS_MIN_FILES && env_can_sync_all(dir->env);
@@ -31,10 +37,82 @@ static void round_release(struct task *task)
     bytes_free(&round->commit.content);
 }
 
+struct sync_part sync_round_as_part(struct sync_round *round)
+{
+    return (struct sync_part){round, round->items, round->item_count};
+}
+
 static void round_run(struct task *task, struct env_fs *fs)
 {
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
-    task->error = round->group->ops->run(round, fs, &task->text);
+    const struct sync_group_ops *ops = round->group->ops;
+    if (!round->is_split && ops->run_part != NULL) {
+        struct sync_part whole = sync_round_as_part(round);
+        task->error = ops->run_part(&whole, fs, &task->text);
+    }
+    if (task->error == ERR_NONE && ops->run != NULL) {
+        task->error = ops->run(round, fs, &task->text);
+    }
+}
+
+static void part_run(struct task *task, struct env_fs *fs)
+{
+    struct part_task *t = CONTAINER_OF(task, struct part_task, task);
+    task->error = t->round->group->ops->run_part(&t->part, fs, &task->text);
+}
+
+static void part_finished(struct task *task)
+{
+    struct part_task *t = CONTAINER_OF(task, struct part_task, task);
+    struct sync_round *round = t->round;
+    bool has_failed = task->error != ERR_NONE || !segment_writes_succeeded(&t->part);
+    if (has_failed && round->task.error == ERR_NONE) {
+        round->task.error = task->error;
+        round->task.text = task->text;
+    }
+    ASSERT(round->running_parts > 0);
+    if (--round->running_parts > 0) {
+        return;
+    }
+    if (round->task.error == ERR_NONE && round->group->ops->run != NULL) {
+        task_submit(&round->task, round->group->queue);
+    } else {
+        task_complete(&round->task);
+    }
+}
+
+static void submit_parts(struct sync_round *round, size_t count)
+{
+    static const struct task_ops task_ops = {part_run, part_finished, NULL};
+    struct log_dir *dir = round->group->dir;
+    round->is_split = true;
+    round->running_parts = count;
+    for (size_t i = 0; i < count; i++) {
+        size_t first = round->item_count * i / count;
+        size_t end = round->item_count * (i + 1) / count;
+        struct part_task *t = task_new(sizeof *t, dir, NULL, &task_ops);
+        t->round = round;
+        t->part = (struct sync_part){round, round->items + first, end - first};
+        struct env_queue *queue = env_disk_queue_open(dir->env, round->group->worker, dir->path);
+        task_submit(&t->task, queue);
+        env_queue_close(dir->env, queue);
+    }
+}
+
+/* A write that finds too little free space must stop the later ones, so its round is not split. */
+static void submit_round(struct sync_round *round)
+{
+    struct sync_group *group = round->group;
+    const struct sync_group_ops *ops = group->ops;
+    size_t parts = ops->count_parts != NULL ? ops->count_parts(round) : 1;
+    parts = MIN(parts, round->item_count);
+    if (parts > 1 && !ARRAY_ANY(item, round->items, round->item_count, item->write.checks_space)) {
+        submit_parts(round, MIN(parts, (size_t)SYNC_ROUND_MAX_PARTS));
+    } else if (ops->is_short != NULL && ops->is_short(group->dir)) {
+        env_job_submit_short(group->dir->env, group->queue, &round->task.base.job);
+    } else {
+        task_submit(&round->task, group->queue);
+    }
 }
 
 static void round_finished(struct task *task)
@@ -88,6 +166,9 @@ static void start_round(struct env_post *post)
     size_t path_count = 0;
     while (!list_empty(&group->waiting) && round->item_count < limit) {
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
+        if (round->item_count > 0 && ops->has_room != NULL && !ops->has_room(round, member->log)) {
+            break;
+        }
         struct sync_item *item = &round->items[round->item_count];
         *item = (struct sync_item){
             .round = round, .member = member, .generation = member->log->generation};
@@ -107,11 +188,7 @@ static void start_round(struct env_post *post)
     if (ops->on_start != NULL) {
         ops->on_start(round);
     }
-    if (ops->is_short != NULL && ops->is_short(dir)) {
-        env_job_submit_short(dir->env, group->queue, &round->task.base.job);
-    } else {
-        task_submit(&round->task, group->queue);
-    }
+    submit_round(round);
 }
 
 void sync_group_init(struct sync_group *group, struct log_dir *dir,

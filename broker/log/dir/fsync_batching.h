@@ -2,7 +2,8 @@
  * logs can share one completion and one syncfs call. Writes, group commit, partition creation and
  * leader epoch checkpoints each use a sync group.
  *
- * A group runs one job at a time. Logs that join while it runs are handled by the next job. */
+ * A group runs one round at a time. Logs that join while it runs are handled by the next one. A
+ * round may first divide its logs among concurrent jobs, its "parts". */
 #pragma once
 
 #include "broker/log/dir/group_write.h"
@@ -13,6 +14,7 @@
 enum {
     /* If at least this many files need an fsync, a single syncfs call is used instead. */
     SYNCFS_MIN_FILES = 4,
+    SYNC_ROUND_MAX_PARTS = 8,
     SYNC_ROUND_MAX_LOGS =
         1024 /* maximum number of logs for which one job creates or writes files */
 };
@@ -38,6 +40,9 @@ struct sync_item {
     struct bytes content;  /* the content of the file to create */
     struct uuid copied_id; /* If this is not zero, the job writes the copy of partition.metadata. */
     struct segment_write write;
+    int64_t commit_bytes; /* what the commit makes durable */
+    size_t first_file;    /* The log's files are [first_file, end_file) of sync_round.files. */
+    size_t end_file;
     struct commit_point point;
     struct commit_point point_before_write; /* replaces `point` if `write` fails */
     uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */
@@ -52,8 +57,18 @@ struct sync_round {
     size_t file_count;
     size_t file_capacity;
     struct journal_commit commit;
+    struct commit_totals measured; /* The job sets the times. */
+    bool is_split;
+    size_t running_parts;
     size_t item_count;
     struct sync_item items[];
+};
+
+/* Consecutive items of a round. A part's job changes nothing else in the round. */
+struct sync_part {
+    const struct sync_round *round;
+    struct sync_item *items;
+    size_t item_count;
 };
 
 struct sync_group_ops {
@@ -66,12 +81,19 @@ struct sync_group_ops {
     bool (*is_blocked)(const struct log_dir *dir);
     /* Returns true if the next job is suitable for env_job_submit_short(). May be NULL. */
     bool (*is_short)(const struct log_dir *dir);
+    /* Returns false if the log must wait for the round after this one, which has items. May be
+     * NULL. */
+    bool (*has_room)(const struct sync_round *round, const struct log *log);
     /* Fills `item` with the files to write or sync for `log`. Returns false if the log has nothing
      * to do. */
     bool (*prepare)(struct log *log, struct sync_item *item);
     /* Called when all items of a job are prepared. May be NULL. */
     void (*on_start)(struct sync_round *round);
-    /* Writes and syncs the files of all logs in the job. Runs on a worker thread. */
+    /* Returns the number of concurrent parts that the round is worth. May be NULL for one. */
+    size_t (*count_parts)(const struct sync_round *round);
+    /* These write and sync the files on worker threads. `run` starts after run_part has succeeded
+     * for all items. Either may be NULL. */
+    enum err (*run_part)(const struct sync_part *part, struct env_fs *fs, struct err_text *text);
     enum err (*run)(struct sync_round *round, struct env_fs *fs, struct err_text *text);
     /* Called on the event loop when the job has finished, before `finish`. May be NULL. */
     void (*on_finish)(struct sync_round *round);
@@ -103,3 +125,5 @@ void sync_group_join(struct sync_group *group, struct sync_member *member);
 void sync_group_leave(struct sync_member *member);
 /* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
+/* Returns all items of the round as one part. */
+struct sync_part sync_round_as_part(struct sync_round *round);

@@ -1,8 +1,8 @@
-/* Group commit: one job syncs all logs that have unsynced writes. Each log directory has one group
- * per kind of worker thread, so the metadata log never waits for data partitions.
+/* Group commit: one round syncs all logs that have unsynced writes. Each log directory has one
+ * group per kind of worker thread, so the metadata log never waits for data partitions.
  *
- * Happy path: each log's end offset is recorded before the job starts. The job syncs the dirty
- * files and any directories with new files, or calls syncfs once if that replaces at least
+ * Happy path: each log's end offset is recorded before the round starts. Concurrent jobs sync the
+ * dirty files and any directories with new files, or one calls syncfs if that replaces at least
  * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets, and the
  * commit points (format/commit_point.h).
  *
@@ -10,7 +10,8 @@
  * needs one job and one completion.
  *
  * Small commits have a group of their own, whose job writes to the journal instead of syncing the
- * files (journal/journal.h).
+ * files (journal/journal.h). Those that the journal cannot take have another, so that they do not
+ * wait for large commits either.
  *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
@@ -23,6 +24,7 @@ enum {
     /* With more unwritten bytes in a directory, writing them takes about as long as a sync. They
      * then get their own round, which overlaps with the sync of earlier writes. */
     COMBINED_WRITE_MAX_BYTES = 256 << 10,
+    SEPARATE_SYNCS_MAX = 4 * SYNC_ROUND_MAX_PARTS,
     UNSYNCED_ACTIVITY_MS = 1000
 };
 
@@ -32,21 +34,21 @@ static void check_commit(const struct log *log)
     ASSERT(log->activity->commit.sync.state != SYNC_QUEUED || !log->failed);
 }
 
-static enum err sync_files(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+static enum err sync_files(const struct sync_part *part, struct env_fs *fs, struct err_text *text)
 {
+    const struct sync_round *round = part->round;
     if (round->lock != NULL) {
         return sync_all(fs, round->lock, text);
     }
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < round->file_count; i++) {
-        e = segment_sync(fs, round->files[i], text);
-    }
-    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
-        if (round->items[i].path != NULL) {
-            e = env_fs_sync_dir(fs, round->items[i].path, text);
+    FOR_EACH(item, part->items, part->item_count) {
+        for (size_t i = item->first_file; i < item->end_file; i++) {
+            RETURN_IF_ERROR(segment_sync(fs, round->files[i], text));
+        }
+        if (item->path != NULL) {
+            RETURN_IF_ERROR(env_fs_sync_dir(fs, item->path, text));
         }
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* The points are synced before the records are acknowledged. Otherwise, after a power loss, damage
@@ -68,42 +70,56 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
         }
     }
     if (e == ERR_NONE && needs_sync) {
+        int64_t start_us = env_stopwatch_us(round->task.dir->env);
         e = env_fs_sync_data(fs, file, text);
+        round->measured.latency_us = env_stopwatch_us(round->task.dir->env) - start_us;
     }
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+static enum err write_and_sync(const struct sync_part *part, struct env_fs *fs,
+                               struct err_text *text)
 {
-    RETURN_IF_ERROR(segment_writes_run(round, fs, text));
-    for (size_t i = 0; i < round->item_count; i++) {
-        if (round->items[i].journal_marker != 0) {
-            RETURN_IF_ERROR(journal_create_marker(fs, round->items[i].path,
-                                                  &round->items[i].journal_marker, text));
+    RETURN_IF_ERROR(segment_writes_run(part, fs, text));
+    FOR_EACH_MUTABLE(item, part->items, part->item_count) {
+        if (item->journal_marker != 0) {
+            RETURN_IF_ERROR(journal_create_marker(fs, item->path, &item->journal_marker, text));
         }
     }
-    RETURN_IF_ERROR(sync_files(round, fs, text));
-    return write_commit_points(round, fs, text);
+    return sync_files(part, fs, text);
 }
 
-static bool all_writes_succeeded(const struct sync_round *round)
+/* A syncfs would also write the records of the other groups, and wait for them. */
+static void choose_sync_method(struct sync_round *round)
 {
-    return !ARRAY_ANY(item, round->items, round->item_count,
-                      item->write.segment != NULL && !item->write.succeeded);
+    const struct log_dir *dir = round->group->dir;
+    bool has_other_writes =
+        (size_t)dir->journal.log_count > 2 * round->item_count ||
+        (round->group == &dir->small_committer &&
+         (dir->committers[ENV_WORKER_COMMIT].running || dir->committers[ENV_WORKER_BULK].running));
+    if (has_other_writes && round->file_count <= SEPARATE_SYNCS_MAX) {
+        RELEASE_AND_NULL(env_file_unref, round->lock);
+    }
+}
+
+static size_t count_parts(const struct sync_round *round)
+{
+    return round->lock != NULL ? 1 : round->item_count;
 }
 
 /* On a full disk the round syncs its files, like any other. */
 static enum err run_journal_round(struct sync_round *round, struct env_fs *fs,
                                   struct err_text *text)
 {
-    enum err e = segment_writes_run(round, fs, text);
-    if (e == ERR_NONE && round->commit.file != NULL && all_writes_succeeded(round)) {
-        e = journal_commit_write(&round->commit, fs, text);
+    struct sync_part whole = sync_round_as_part(round);
+    enum err e = segment_writes_run(&whole, fs, text);
+    if (e == ERR_NONE && round->commit.file != NULL && segment_writes_succeeded(&whole)) {
+        e = journal_commit_write(round, fs, text);
     }
     if (e != ERR_NONE || round->commit.result == JOURNAL_WRITTEN) {
         return e;
     }
-    RETURN_IF_ERROR(sync_files(round, fs, text));
+    RETURN_IF_ERROR(sync_files(&whole, fs, text));
     return write_commit_points(round, fs, text);
 }
 
@@ -135,6 +151,16 @@ static int64_t combined_write_bytes(const struct log *log)
     return first->segment->size - first->position;
 }
 
+/* Returns the group for a commit that syncs the log's segments. */
+static struct sync_group *segment_committer_of(const struct log *log)
+{
+    struct log_dir *dir = log->dir;
+    bool is_small = log->commit_worker == ENV_WORKER_COMMIT &&
+                    log->activity->commit.pending_bytes + combined_write_bytes(log) <=
+                        journal_policy_max_bytes(&dir->journal.policy, env_now_ms(log->env));
+    return is_small ? &dir->small_committer : &dir->committers[log->commit_worker];
+}
+
 static void join_write_round(struct log *log)
 {
     sync_group_join(&log->dir->writers[log->commit_worker], &log_activate(log)->writer.sync);
@@ -153,6 +179,9 @@ static void add_log(struct log *log, struct sync_item *item)
         }
     }
     item->end_offset = log->written;
+    item->commit_bytes = log->activity->commit.pending_bytes + item->write.bytes;
+    item->first_file = round->file_count;
+    log_activate(log)->commit.pending_bytes = 0;
     log_activate(log)->commit.end_offset = log->written;
     log_activate(log)->commit.unsynced_since_ms = -1;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
@@ -170,6 +199,7 @@ static void add_log(struct log *log, struct sync_item *item)
         }
         ASSERT(!segment->dirty);
     }
+    item->end_file = round->file_count;
     ASSERT(item->write.segment == NULL || !item->write.segment->dirty);
 }
 
@@ -186,20 +216,31 @@ static void prepare_points(struct log *log, struct sync_item *item)
     }
 }
 
+/* The log may have received more bytes since it joined the group. */
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
+    struct sync_group *group = item->round->group;
+    if (group == &log->dir->small_committer && segment_committer_of(log) != group) {
+        sync_group_join(segment_committer_of(log), item->member);
+        return false;
+    }
     add_log(log, item);
     journal_prepare_log(log, item);
     prepare_points(log, item);
     return true;
 }
 
-/* The log may have received more bytes since it joined the group. */
+/* The next round of the journal ends sooner than a sync of the segments would. */
+static bool journal_has_room(const struct sync_round *round, const struct log *log)
+{
+    return journal_round_has_room(round, log, combined_write_bytes(log));
+}
+
 static bool prepare_journal_item(struct log *log, struct sync_item *item)
 {
     int64_t bytes = combined_write_bytes(log);
     if (!journal_accepts(log, bytes) || !journal_round_has_room(item->round, log, bytes)) {
-        sync_group_join(&log->dir->committers[log->commit_worker], item->member);
+        sync_group_join(segment_committer_of(log), item->member);
         return false;
     }
     add_log(log, item);
@@ -254,7 +295,7 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
 static struct sync_group *committer_of(const struct log *log)
 {
     bool is_journaled = journal_accepts(log, combined_write_bytes(log));
-    return &log->dir->committers[is_journaled ? ENV_WORKER_JOURNAL : log->commit_worker];
+    return is_journaled ? &log->dir->committers[ENV_WORKER_JOURNAL] : segment_committer_of(log);
 }
 
 static void join_round(struct log *log)
@@ -330,6 +371,7 @@ void group_commit_schedule(struct log *log)
 {
     check_commit(log);
     if (log->written <= log->durable) {
+        log_activate(log)->commit.pending_bytes = 0;
         log_activate(log)->commit.unsynced_since_ms = -1;
         env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
         return;
@@ -357,7 +399,7 @@ void group_commit_renew_point(struct log *log)
 {
     if (may_be_synced(log) && log->activity->commit.sync.state == SYNC_IDLE &&
         log->written > log->local_start) {
-        sync_group_join(&log->dir->committers[log->commit_worker], &log_activate(log)->commit.sync);
+        sync_group_join(segment_committer_of(log), &log_activate(log)->commit.sync);
     }
 }
 
@@ -375,21 +417,34 @@ static bool is_short(const struct log_dir *dir)
     return env_now_ms(dir->env) - dir->appends.last_unsynced_ms >= UNSYNCED_ACTIVITY_MS;
 }
 
-static void record_duration(struct sync_round *round)
+static void record_round(struct sync_round *round)
 {
     struct log_dir *dir = round->group->dir;
-    histogram_record(&dir->sync_durations, dir->env->callback_start_us - round->group->started_us);
+    int64_t duration_us = dir->env->callback_start_us - round->group->started_us;
+    histogram_record(&dir->sync_durations, duration_us);
+    /* The commits that a full journal turns away are part of its cost. */
+    bool is_overflow = round->group == &dir->small_committer && dir->journal.checkpoint_running;
+    struct commit_totals totals = {.latency_us = round->measured.latency_us};
+    FOR_EACH(item, round->items, round->item_count) {
+        if (item->commit_bytes > JOURNAL_TINY_BYTES) {
+            totals.rounds = 1;
+            totals.commits++;
+            totals.bytes += item->commit_bytes;
+            totals.journal_us = is_overflow ? duration_us : round->measured.journal_us;
+        }
+    }
+    dir->journal.policy = journal_policy_next(dir->journal.policy, totals, env_now_ms(dir->env));
 }
 
 static void finish_round(struct sync_round *round)
 {
-    record_duration(round);
+    record_round(round);
     dir_commits_ensure_file(round->group->dir);
 }
 
 static void finish_journal_round(struct sync_round *round)
 {
-    record_duration(round);
+    record_round(round);
     journal_round_finish(round);
 }
 
@@ -397,13 +452,17 @@ const struct sync_group_ops group_commit_ops = {.error_prefix = "group commit",
                                                 .max_items = SIZE_MAX,
                                                 .is_short = is_short,
                                                 .prepare = prepare_item,
-                                                .run = run_round,
+                                                .on_start = choose_sync_method,
+                                                .count_parts = count_parts,
+                                                .run_part = write_and_sync,
+                                                .run = write_commit_points,
                                                 .on_finish = finish_round,
                                                 .finish = finish_item};
 
 const struct sync_group_ops journal_commit_ops = {.error_prefix = "journal commit",
                                                   .max_items = SIZE_MAX,
                                                   .is_short = is_short,
+                                                  .has_room = journal_has_room,
                                                   .prepare = prepare_journal_item,
                                                   .on_start = journal_round_start,
                                                   .run = run_journal_round,

@@ -2,7 +2,8 @@
  * group commit (group_commit.c).
  *
  * Happy path: each log contributes the batches that are queued for one segment. The job's
- * completion advances the log end offsets. Batches appended meanwhile form the next round.
+ * completion advances the log end offsets. Batches appended meanwhile form the next round. A large
+ * round is divided among several threads.
  *
  * Failure modes: on a full disk the partial write is undone and the remaining writes are skipped.
  * Their batches return to the head of their queues, to be written at the same positions
@@ -14,6 +15,7 @@
 
 enum {
     BATCHES_PER_CALL = 256,
+    PART_MIN_BYTES = 1 << 20, /* Copying this takes far longer than waking a thread. */
     /* Only large segments are preallocated, because a segment that is
      * rolled before it is full keeps the rest of its last step. */
     PREALLOCATE_STEP_BYTES = 2 << 20,
@@ -128,16 +130,16 @@ static enum err write_batches(struct segment_write *write, struct env_fs *fs, st
     return e;
 }
 
-enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct err_text *text)
+enum err segment_writes_run(const struct sync_part *part, struct env_fs *fs, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
-        struct segment_write *write = &round->items[i].write;
+    for (size_t i = 0; e == ERR_NONE && i < part->item_count; i++) {
+        struct segment_write *write = &part->items[i].write;
         if (write->segment == NULL) {
             continue;
         }
         if (write->checks_space) {
-            e = check_free_space(write, fs, round->task.path, text);
+            e = check_free_space(write, fs, part->round->task.path, text);
         }
         if (e == ERR_NONE && write->file == NULL) {
             int flags = ENV_OPEN_WRITE | (write->create ? ENV_OPEN_CREATE : 0);
@@ -156,6 +158,12 @@ enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct 
         write->succeeded = e == ERR_NONE;
     }
     return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+bool segment_writes_succeeded(const struct sync_part *part)
+{
+    return !ARRAY_ANY(item, part->items, part->item_count,
+                      item->write.segment != NULL && !item->write.succeeded);
 }
 
 static void handle_full_disk(struct log *log, struct sync_item *item)
@@ -215,6 +223,7 @@ bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
         file_cache_put(log, segment, write->file);
         write->file = NULL;
     }
+    log_activate(log)->commit.pending_bytes += synced ? 0 : write->bytes;
     journal_on_write(log, write, synced);
     advance_log_end(log, write);
     write_queue_schedule(log);
@@ -245,9 +254,19 @@ static bool is_short(const struct log_dir *dir UNUSED)
     return true; /* A write only copies to the page cache. */
 }
 
+static size_t count_parts(const struct sync_round *round)
+{
+    int64_t bytes = 0;
+    FOR_EACH(item, round->items, round->item_count) {
+        bytes += item->write.bytes;
+    }
+    return (size_t)(bytes / PART_MIN_BYTES);
+}
+
 const struct sync_group_ops group_write_ops = {.error_prefix = "cannot append",
                                                .max_items = SYNC_ROUND_MAX_LOGS,
                                                .is_short = is_short,
                                                .prepare = segment_write_prepare,
-                                               .run = segment_writes_run,
+                                               .count_parts = count_parts,
+                                               .run_part = segment_writes_run,
                                                .finish = finish_item};

@@ -7,7 +7,7 @@ struct env_fs;
 struct log;
 struct log_dir;
 struct sync_item;
-struct sync_round;
+struct sync_part;
 
 /* Consecutive batches for one segment. The write owns `batches`, `file` and both paths. */
 struct segment_write {
@@ -32,9 +32,10 @@ struct segment_write {
 
 /* Moves the log's next batches to item->write. Returns false if the log cannot write now. */
 bool segment_write_prepare(struct log *log, struct sync_item *item);
-/* Performs the round's writes, as part of its job. A full disk is not an error of the round: it
+/* Performs the part's writes, on a worker thread. A full disk is not an error of the round: it
  * sets `text`, and the remaining writes do not succeed. */
-enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct err_text *text);
+enum err segment_writes_run(const struct sync_part *part, struct env_fs *fs, struct err_text *text);
+bool segment_writes_succeeded(const struct sync_part *part);
 /* Applies the result on the event loop. `synced` means that the round synced the file after the
  * write. Returns true if the batches are now in the log. */
 bool segment_write_finish(struct log *log, struct sync_item *item, bool synced);

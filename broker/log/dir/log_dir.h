@@ -251,6 +251,7 @@ struct log_dir {
     /* Both arrays are indexed by the commit worker of a log, or by ENV_WORKER_JOURNAL. */
     struct sync_group writers[ENV_WORKERS];
     struct sync_group committers[ENV_WORKERS];
+    struct sync_group small_committer; /* for small commits that the journal cannot take */
     struct journal journal;
     struct dir_commits commits;
     struct sync_group partition_creator;

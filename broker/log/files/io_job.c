@@ -84,10 +84,15 @@ bool task_handle_write_error(struct task *task, const char *action)
     return true;
 }
 
+void task_complete(struct task *task)
+{
+    task->base.job.done(&task->base.job);
+}
+
 void task_cancel(struct task *task)
 {
     task->error = ERR_CANCELLED;
-    task->base.job.done(&task->base.job);
+    task_complete(task);
 }
 
 struct env_queue *log_queue(struct log *log, enum log_queue kind)

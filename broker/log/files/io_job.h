@@ -36,7 +36,8 @@ bool task_is_stale(const struct task *task, enum err error);
 /* Returns false if the task succeeded. Otherwise puts "cannot ACTION NAME" before its text, and
  * marks the disk as full or takes the task's log or directory offline. */
 bool task_handle_write_error(struct task *task, const char *action);
-/* Completes a task that was never submitted, with ERR_CANCELLED. */
+/* These complete a task that was never submitted, with task->error or with ERR_CANCELLED. */
+void task_complete(struct task *task);
 void task_cancel(struct task *task);
 
 /* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the

@@ -18,6 +18,7 @@
 
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/format/journal_file.h"
+#include "broker/log/journal/journal_policy.h"
 
 struct log;
 struct segment_write;
@@ -61,15 +62,16 @@ struct journal {
     int log_count;
     bool has_abandoned_entries; /* A log was freed without being closed, so the file must stay. */
     size_t copied_bytes;        /* the total size of the logs' pending copies */
-
-    /* The directory's write rate decides how large a small append may be. */
-    int64_t window_start_ms;
-    int64_t window_bytes;
-    int64_t bulk_until_ms;
+    int64_t memory_bytes;       /* for those copies and the running commit */
+    struct journal_policy policy;
 
     bool checkpoint_requested;
     bool checkpoint_running;
-    _Atomic bool checkpoint_is_urgent; /* The checkpoint's job reads this. */
+    int64_t checkpoint_head; /* `head` when the running checkpoint started */
+    int64_t checkpoint_start_ms;
+    /* The checkpoint's job reads these two. */
+    _Atomic bool checkpoint_is_urgent;
+    _Atomic int checkpoint_due_percent;
     struct env_timer checkpoint_timer;
     struct env_post checkpoint_post;
     struct env_queue *queue; /* for creation and checkpoints; opened on first use */
@@ -86,6 +88,7 @@ struct journal_member {
     int64_t next_first_offset;
     /* The end of the last entry. A checkpoint may start before log->durable has reached it. */
     int64_t end_offset;
+    int64_t unsynced_bytes; /* the size of the entries since the last checkpoint started */
     /* A copy of the bytes that are written and wait for a commit. It begins at copy_start_offset,
      * and copy_entry locates it. */
     struct bytes copy;
@@ -112,7 +115,9 @@ void journal_drop_copy(struct log *log);
 /* Returns true if the log's next commit, including `queued_bytes` that it would write first, can go
  * through the journal now. */
 bool journal_accepts(const struct log *log, int64_t queued_bytes);
-/* Returns true if that commit also fits into the round that is being prepared. */
+/* Returns the bytes that commits can add before the ring is full; negative if it is. */
+int64_t journal_free_bytes(const struct journal *journal);
+/* Returns true if the log's next commit fits into the round that is being prepared. */
 bool journal_round_has_room(const struct sync_round *round, const struct log *log,
                             int64_t queued_bytes);
 /* Adds the log's copy and item->write to the round's commit. */
@@ -128,9 +133,8 @@ enum err journal_create_marker(struct env_fs *fs, const char *log_path, uint32_t
 enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,
                                struct err_text *text);
 void journal_round_start(struct sync_round *round);
-/* Writes the commit in the round's job. A full disk is not an error, and sets commit->result. */
-enum err journal_commit_write(struct journal_commit *commit, struct env_fs *fs,
-                              struct err_text *text);
+/* Writes the commit in the round's job. A full disk is not an error, and sets its `result`. */
+enum err journal_commit_write(struct sync_round *round, struct env_fs *fs, struct err_text *text);
 void journal_round_finish(struct sync_round *round);
 
 /* journal_checkpoint.c */

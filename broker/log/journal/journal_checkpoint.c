@@ -21,7 +21,10 @@ enum {
     FILL_BYTES = 1 << 20,
     VOLUME_SHARE = 16, /* The file takes at most this fraction of its volume. */
     FREE_SPACE_FACTOR = 4,
-    SINGLE_SYNCS_MAX = 256,
+    /* With more files on a faster disk, a syncfs is brief and saves much CPU time. */
+    FAST_DISK_FILES_MAX = 256,
+    FAST_DISK_LATENCY_US = 250,
+    CHECKPOINT_PLANNED_MS = 2500,
     ERASE_STEP_BYTES = 256 << 10,
     ERASE_DELAY_MS = 600000,
     CREATE_RETRY_MS = 60000,
@@ -35,9 +38,18 @@ struct create_task {
     struct env_file *file;
 };
 
+/* An estimate of what a sync of the file will write. Only the pace depends on it. */
+struct unsynced_file {
+    struct env_file *file;
+    int64_t position;
+    int64_t cost; /* See journal_policy_write_cost(). */
+};
+
 struct checkpoint_task {
     struct task task;
-    struct env_file **files;
+    int64_t total_cost;
+    int64_t done_cost;
+    struct unsynced_file *files;
     size_t file_count;
     size_t file_capacity;
     struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
@@ -45,7 +57,6 @@ struct checkpoint_task {
     struct commit_points points;
     bool removes_file;
     struct journal_header header;
-    int64_t head;
 };
 
 static void submit(struct task *task)
@@ -195,20 +206,69 @@ static enum err restore_markers(struct checkpoint_task *t, struct env_fs *fs)
     return e;
 }
 
-/* A syncfs fills the disk's queue, which delays commits by tens of milliseconds. The files are
- * therefore synced one by one, unless they are very many or the checkpoint becomes urgent. */
+static int64_t step_cost(const struct checkpoint_task *t)
+{
+    return journal_policy_step_cost(t->total_cost, t->done_cost,
+                                    t->task.dir->journal.checkpoint_due_percent);
+}
+
+/* Writes a file in steps until one step is left, including what is appended meanwhile. */
+static enum err write_large_file(struct checkpoint_task *t, struct unsynced_file *unsynced,
+                                 struct env_fs *fs)
+{
+    while (!t->task.dir->journal.checkpoint_is_urgent) {
+        int64_t size = 0;
+        int64_t bytes = step_cost(t);
+        RETURN_IF_ERROR(env_fs_size(fs, unsynced->file, &size, &t->task.text));
+        if (size - unsynced->position <= bytes) {
+            break;
+        }
+        env_fs_write_back(fs, unsynced->file, unsynced->position, bytes, true);
+        unsynced->position += bytes;
+        t->done_cost += MIN(bytes, unsynced->cost);
+        unsynced->cost -= MIN(bytes, unsynced->cost);
+    }
+    return ERR_NONE;
+}
+
+/* All data is written before the first sync, so one commit of the file system's journal serves all
+ * files. */
+static enum err sync_together(struct checkpoint_task *t, size_t first, size_t end,
+                              struct env_fs *fs)
+{
+    for (size_t i = first; i < end; i++) {
+        env_fs_write_back(fs, t->files[i].file, 0, 0, false);
+    }
+    for (size_t i = first; i < end; i++) {
+        env_fs_write_back(fs, t->files[i].file, 0, 0, true);
+    }
+    for (size_t i = first; i < end; i++) {
+        RETURN_IF_ERROR(segment_sync(fs, t->files[i].file, &t->task.text));
+        t->done_cost += t->files[i].cost;
+    }
+    return ERR_NONE;
+}
+
+/* Commits wait behind whatever is in the disk's queue, and a syncfs fills it. The files are
+ * therefore written in small steps, unless the checkpoint becomes urgent. */
 static enum err sync_segments(struct checkpoint_task *t, struct env_fs *fs)
 {
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
-        size_t left = t->file_count - i;
-        if (t->lock != NULL && left >= SYNCFS_MIN_FILES &&
-            (left > SINGLE_SYNCS_MAX || t->task.dir->journal.checkpoint_is_urgent)) {
+    for (size_t first = 0, end = 0; first < t->file_count; first = end) {
+        if (t->lock != NULL && t->file_count - first >= SYNCFS_MIN_FILES &&
+            t->task.dir->journal.checkpoint_is_urgent) {
             return sync_all(fs, t->lock, &t->task.text);
         }
-        e = segment_sync(fs, t->files[i], &t->task.text);
+        int64_t room = step_cost(t);
+        if (t->files[first].cost > room) {
+            RETURN_IF_ERROR(write_large_file(t, &t->files[first], fs));
+            room = 0;
+        }
+        do {
+            room -= t->files[end++].cost;
+        } while (end < t->file_count && t->files[end].cost <= room);
+        RETURN_IF_ERROR(sync_together(t, first, end, fs));
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* The kernel reports a write error once per open file, so the commits' handle is not used. */
@@ -278,6 +338,7 @@ static void checkpoint_finished(struct task *task)
     struct log_dir *dir = task->dir;
     struct journal *journal = &dir->journal;
     journal->checkpoint_running = false;
+    env_timer_cancel(dir->env, &journal->checkpoint_timer);
     journal->checkpoint_is_urgent = journal->checkpoint_requested;
     if (task->error == ERR_NO_SPACE && !t->removes_file) {
         journal->state = JOURNAL_RETIRING;
@@ -292,7 +353,7 @@ static void checkpoint_finished(struct task *task)
         err_wrap(&task->text, "cannot checkpoint the write-ahead journal");
         dir_fail(dir, task->error == ERR_NO_SPACE ? ERR_IO : task->error, &task->text);
     } else if (!dir->failed) {
-        journal->tail = t->head;
+        journal->tail = journal->checkpoint_head;
         journal->stats.checkpoints++;
         LIST_FOREACH(node, &journal->logs) {
             release_entries(log_of_member(node));
@@ -311,12 +372,27 @@ static void checkpoint_release(struct task *task)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     for (size_t i = 0; i < t->file_count; i++) {
-        env_file_unref(t->files[i]);
+        env_file_unref(t->files[i].file);
     }
     mem_free(t->files);
     mem_free(t->points.items);
     bytes_free(&t->markers);
     env_file_unref(t->lock);
+}
+
+static void add_files(struct checkpoint_task *t, struct log *log)
+{
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        if (segment->file != NULL) {
+            int64_t bytes = MIN(segment->written, log->activity->journal.unsynced_bytes);
+            int64_t cost = journal_policy_write_cost(bytes);
+            *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
+                (struct unsynced_file){env_file_ref(segment->file), segment->written - bytes, cost};
+            t->total_cost += cost;
+        }
+    }
+    log_activate(log)->journal.unsynced_bytes = 0;
 }
 
 static void start_checkpoint(struct log_dir *dir)
@@ -334,20 +410,20 @@ static void start_checkpoint(struct log_dir *dir)
         *MEM_PUSH(t->points.items, t->points.count, t->points.capacity) = dir_commits_prepare(
             log, CELL_OF_JOURNAL, log->journal_marker, log->activity->journal.end_offset);
         log_activate(log)->journal.next_first_offset = INT64_MAX;
-        for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
-            if (log->segments[i]->file != NULL) {
-                *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
-                    env_file_ref(log->segments[i]->file);
-            }
-        }
+        add_files(t, log);
     }
     t->lock = dir_prefers_sync_all(dir, t->file_count) ? env_file_ref(dir->lock) : NULL;
     t->removes_file = journal->state == JOURNAL_RETIRING;
     t->header = (struct journal_header){journal->id, journal->next_sequence};
-    t->head = journal->head;
+    journal->checkpoint_head = journal->head;
+    journal->checkpoint_start_ms = env_now_ms(dir->env);
+    journal->checkpoint_due_percent = 0;
+    if (t->file_count > FAST_DISK_FILES_MAX && journal->policy.latency_us < FAST_DISK_LATENCY_US) {
+        journal->checkpoint_is_urgent = true;
+    }
     journal->checkpoint_requested = false;
     journal->checkpoint_running = true;
-    env_timer_cancel(dir->env, &journal->checkpoint_timer);
+    env_timer_after(dir->env, &journal->checkpoint_timer, CHECKPOINT_MAX_MS);
     submit(&t->task);
 }
 
@@ -448,11 +524,25 @@ bool journal_is_erasing(const struct log_dir *dir)
     return dir->journal.erasure.erased_commits < dir->journal.erasure.wanted_commits;
 }
 
+/* The running checkpoint should end in time, and before the commits have used seven eighths of the
+ * space that was free. */
+static void update_pace(struct journal *journal, int64_t now_ms)
+{
+    int64_t used_bytes = journal->head - journal->checkpoint_head;
+    int64_t free_bytes = journal_free_bytes(journal);
+    int64_t by_space = 100 * used_bytes / MAX((used_bytes + free_bytes) / 8 * 7, 1);
+    int64_t by_time = 100 * (now_ms - journal->checkpoint_start_ms) / CHECKPOINT_PLANNED_MS;
+    journal->checkpoint_due_percent = (int)MIN(MAX(by_space, by_time), 200);
+    if (free_bytes < 0) {
+        journal->checkpoint_is_urgent = true;
+    }
+}
+
 void journal_schedule_checkpoint(struct log_dir *dir)
 {
     struct journal *journal = &dir->journal;
-    if (journal->head - journal->tail > journal->ring_bytes / 8 * 7) {
-        journal->checkpoint_is_urgent = true;
+    if (journal->checkpoint_running) {
+        update_pace(journal, env_now_ms(dir->env));
     }
     /* A running commit may still be writing to the segments. Its end calls this function again. */
     if (journal->checkpoint_running || dir->committers[ENV_WORKER_JOURNAL].running || dir->failed ||
@@ -506,6 +596,10 @@ static void on_checkpoint_post(struct env_post *post)
 static void on_checkpoint_timer(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, journal.checkpoint_timer);
+    if (dir->journal.checkpoint_running) {
+        dir->journal.checkpoint_is_urgent = true;
+        return;
+    }
     dir->journal.checkpoint_requested = true;
     journal_schedule_checkpoint(dir);
 }
@@ -517,10 +611,11 @@ void journal_init(struct log_dir *dir)
     dir->journal.checkpoint_timer.fire = on_checkpoint_timer;
 }
 
-void log_dir_configure_journal(struct log_dir *dir, int64_t bytes)
+void log_dir_configure_journal(struct log_dir *dir, int64_t bytes, int64_t memory_bytes)
 {
     ASSERT(bytes >= 0 && bytes <= JOURNAL_MAX_BYTES && dir->journal.state == JOURNAL_ABSENT);
     dir->journal.configured_bytes = bytes;
+    dir->journal.memory_bytes = memory_bytes;
 }
 
 void journal_stop(struct log_dir *dir)

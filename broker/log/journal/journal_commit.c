@@ -2,7 +2,7 @@
  *
  * Happy path: a log's first commit syncs its segment and creates its marker file. Later small ones
  * join the journal's own sync group, whose rounds end with one write to the journal. They therefore
- * never wait for the syncs of bulk data.
+ * never wait for the syncs of bulk data. journal_policy.h says what is small.
  *
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
  * appends, new segment files, and everything while the ring or the file cache is full. */
@@ -10,22 +10,17 @@
 #include "broker/log/log_internal.h"
 
 enum {
-    COMMIT_MAX_BYTES = 1 << 20,
-    /* A log's commit is small up to the first size. While the directory receives bulk data, which
-     * must be written only once, it is small up to the second. */
-    SMALL_BYTES = 128 << 10,
-    SMALL_BESIDE_BULK_BYTES = 4 << 10,
-    /* More than 40 MB/s in one window count as bulk data for a second. */
-    WINDOW_MS = 100,
-    BULK_WINDOW_BYTES = 4 << 20,
-    BULK_MS = 1000,
-    COPIES_MAX_BYTES = 2 * COMMIT_MAX_BYTES
+    /* Fractions of journal.memory_bytes. A commit's buffer grows by doubling, and is copied once.
+     */
+    COMMIT_MEMORY_SHARE = 8,
+    COPIES_MEMORY_SHARE = 2,
+    LATENCY_SAMPLE_MAX_BYTES = 32 << 10
 };
 
 static int64_t commit_max_bytes(const struct journal *journal)
 {
-    int64_t share = journal->ring_bytes / 4 / ENV_BLOCK_BYTES * ENV_BLOCK_BYTES;
-    return share < COMMIT_MAX_BYTES ? share : COMMIT_MAX_BYTES;
+    int64_t bytes = MIN(journal->ring_bytes / 4, journal->memory_bytes / COMMIT_MEMORY_SHARE);
+    return bytes - bytes % ENV_BLOCK_BYTES;
 }
 
 /* A commit does not wrap, so the ring's end stays unused if the largest one would not fit there. */
@@ -35,12 +30,16 @@ static int64_t next_commit_start(const struct journal *journal)
     return journal->head + (left < commit_max_bytes(journal) ? left : 0);
 }
 
-static bool ring_has_room(const struct journal *journal)
+int64_t journal_free_bytes(const struct journal *journal)
 {
     const struct journal_erasure *erasure = &journal->erasure;
     int64_t used_from = erasure->next < erasure->end ? erasure->next : journal->tail;
-    return next_commit_start(journal) + commit_max_bytes(journal) - used_from <=
-           journal->ring_bytes;
+    return used_from + journal->ring_bytes - next_commit_start(journal) - commit_max_bytes(journal);
+}
+
+static bool ring_has_room(const struct journal *journal)
+{
+    return journal_free_bytes(journal) >= 0;
 }
 
 /* A log that truncates, closes or moves is waiting for the release of its entries. Files can be
@@ -55,9 +54,8 @@ static bool may_use_journal(const struct log *log)
 
 static bool is_small(const struct log *log, int64_t added_bytes)
 {
-    bool beside_bulk = env_now_ms(log->env) < log->dir->journal.bulk_until_ms;
     return (int64_t)log->activity->journal.copy.size + added_bytes <=
-           (beside_bulk ? SMALL_BESIDE_BULK_BYTES : SMALL_BYTES);
+           journal_policy_max_bytes(&log->dir->journal.policy, env_now_ms(log->env));
 }
 
 /* Returns true if the copy holds exactly the records that are written and not durable. */
@@ -111,20 +109,6 @@ bool journal_round_has_room(const struct sync_round *round, const struct log *lo
     return (int64_t)bytes + queued_bytes <= commit_max_bytes(&log->dir->journal);
 }
 
-static void measure_write_rate(struct log_dir *dir, int64_t bytes)
-{
-    struct journal *journal = &dir->journal;
-    int64_t now_ms = env_now_ms(dir->env);
-    if (now_ms - journal->window_start_ms >= WINDOW_MS) {
-        journal->window_start_ms = now_ms;
-        journal->window_bytes = 0;
-    }
-    journal->window_bytes += bytes;
-    if (journal->window_bytes > BULK_WINDOW_BYTES) {
-        journal->bulk_until_ms = now_ms + BULK_MS;
-    }
-}
-
 static struct journal_entry entry_of(const struct segment_write *write)
 {
     return (struct journal_entry){.base_offset = write->segment->base_offset,
@@ -153,10 +137,10 @@ void journal_on_write(struct log *log, const struct segment_write *write, bool c
     struct journal *journal = &log->dir->journal;
     struct journal_member *member = &log_activate(log)->journal;
     struct journal_entry *entry = &member->copy_entry;
-    measure_write_rate(log->dir, write->bytes);
     bool continues = member->copy.size == 0 || entry->base_offset == write->segment->base_offset;
     if (committed || !continues || !may_use_journal(log) || !is_small(log, write->bytes) ||
-        journal->copied_bytes + (size_t)write->bytes > COPIES_MAX_BYTES) {
+        (int64_t)journal->copied_bytes + write->bytes >
+            journal->memory_bytes / COPIES_MEMORY_SHARE) {
         journal_drop_copy(log);
         return;
     }
@@ -193,6 +177,7 @@ void journal_add_item(struct log *log, struct sync_item *item)
         add_entry(log, content, entry_of(&item->write));
         append_batches(content, &item->write);
     }
+    member->unsynced_bytes += item->commit_bytes;
     member->first_offset = MIN(member->first_offset, log->durable);
     member->next_first_offset = MIN(member->next_first_offset, log->durable);
     if (list_empty(&member->node)) {
@@ -253,12 +238,17 @@ void journal_round_start(struct sync_round *round)
     commit->position = JOURNAL_RING_POSITION + next_commit_start(journal) % journal->ring_bytes;
 }
 
-enum err journal_commit_write(struct journal_commit *commit, struct env_fs *fs,
-                              struct err_text *text)
+enum err journal_commit_write(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
+    struct journal_commit *commit = &round->commit;
     journal_commit_seal(&commit->content, commit->id, commit->sequence);
     struct env_iov iov = {commit->content.data, commit->content.size};
+    int64_t start_us = env_stopwatch_us(round->task.dir->env);
     enum err e = env_fs_write(fs, commit->file, &iov, 1, commit->position, text);
+    round->measured.journal_us = env_stopwatch_us(round->task.dir->env) - start_us;
+    if (iov.size <= LATENCY_SAMPLE_MAX_BYTES) {
+        round->measured.latency_us = round->measured.journal_us;
+    }
     if (e == ERR_NONE || e == ERR_NO_SPACE) {
         commit->result = e == ERR_NONE ? JOURNAL_WRITTEN : JOURNAL_NO_SPACE;
         return ERR_NONE;

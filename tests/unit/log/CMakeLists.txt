@@ -36,6 +36,7 @@ unit_test(test_log_io_errors SOURCES test_log_io_errors.c fixture.c USES log sim
 unit_test(test_log_writeback SOURCES test_log_writeback.c fixture.c USES log simenv env wire base)
 unit_test(test_log_journal SOURCES test_log_journal.c dir_save_restore.c fixture.c compaction_checker.c
   USES log simenv env wire base)
+unit_test(test_journal_policy SOURCES test_journal_policy.c USES log base)
 unit_test(test_log_scale SOURCES test_log_scale.c fixture.c USES log simenv env wire base)
 unit_test(test_log_flush SOURCES test_log_flush.c fixture.c USES log simenv env wire base)
 unit_test(test_log_set_aside SOURCES test_log_set_aside.c fixture.c USES log simenv env wire base)

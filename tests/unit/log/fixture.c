@@ -215,7 +215,7 @@ bool fixture_open_dir(struct log_fixture *fx)
 {
     fx->completed = false;
     fx->dir = log_dir_open(fx->env, "/data/logs", on_dir, fx);
-    log_dir_configure_journal(fx->dir, fx->journal_bytes);
+    log_dir_configure_journal(fx->dir, fx->journal_bytes, 16 << 20);
     batch_cache_free(fx->batch_cache);
     fx->batch_cache = batch_cache_new(fx->env, fx->batch_cache_bytes);
     log_dir_set_batch_cache(fx->dir, fx->batch_cache);

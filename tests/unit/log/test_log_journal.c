@@ -111,14 +111,14 @@ static void test_bulk_data_is_written_once(void **state)
     (void)state;
     struct log_fixture *fx = open_log(2);
     sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){100, 100, 0, 0});
-    commit(fx, 20, 500 << 10);
+    commit(fx, 60, 500 << 10);
     /* Beside bulk data, only the smallest commits use the journal. */
     commit(fx, 5, 20 << 10);
     assert_int_equal(journal_commits(fx), 0);
     commit(fx, 1, 100);
     assert_int_equal(journal_commits(fx), 1);
     assert_true(fixture_run(fx, 2000));
-    commit(fx, 1, 20 << 10);
+    commit(fx, 2, 20 << 10); /* The first one ends the policy's period. */
     assert_int_equal(journal_commits(fx), 2);
     check_after_power_loss(fx);
     fixture_free(fx);

@@ -448,6 +448,165 @@ static void test_small_commit_does_not_wait_for_bulk_round(void **state)
     fixture_free(c.fx);
 }
 
+/* Opens logs that have one durable record each. */
+static void open_used_logs(struct log_set *c, uint64_t seed, int32_t journal_bytes)
+{
+    *c = (struct log_set){.fx = fixture_new(seed)};
+    c->fx->journal_bytes = journal_bytes;
+    c->fx->config.segment_bytes = 64 << 20;
+    sim_worker_threads(c->fx->node, 16);
+    assert_true(log_set_open(c));
+    log_set_append(c, 0);
+    assert_true(log_set_wait(c) && fixture_run(c->fx, 1000));
+}
+
+static bool commit_to(struct log_set *c, int count, size_t value_bytes)
+{
+    append_to(c, 0, count, value_bytes);
+    c->durable_wanted = true;
+    return log_set_wait(c);
+}
+
+/* Every durable record must survive, and no commit point may claim a record that is missing. */
+static void check_power_loss_and_free(struct log_set *c)
+{
+    if (!c->fx->crashed) {
+        fixture_crash(c->fx, SIM_POWER);
+    }
+    log_set_drop(c);
+    sim_disk_heal(c->fx->node);
+    fixture_restart(c->fx);
+    fixture_crash_at(c->fx, 0, SIM_POWER);
+    assert_true(log_set_open(c));
+    assert_int_equal(c->failed, 0);
+    FOR_EACH(m, c->members, LOG_COUNT) {
+        assert_true(log_end(m->log) >= m->durable);
+        assert_null(m->log->damage);
+    }
+    assert_true(log_set_close(c));
+    fixture_free(c->fx);
+}
+
+static void set_latency_ms(struct log_set *c, enum sim_op op, int64_t ms)
+{
+    sim_disk_latency(c->fx->node, op, (struct sim_latency){ms * 1000, ms * 1000, 0, 0});
+}
+
+static void test_files_are_synced_concurrently(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 1, 0);
+    set_latency_ms(&c, SIM_SYNC, 1000);
+    int64_t start_ms = env_now_ms(c.fx->env);
+    assert_true(commit_to(&c, 3, 200 << 10));
+    /* One wait is for the segments, and one for the commit points. */
+    assert_int_equal((env_now_ms(c.fx->env) - start_ms) / 1000, 2);
+    check_power_loss_and_free(&c);
+}
+
+static void test_large_round_is_written_concurrently(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 2, 0);
+    assert_true(commit_to(&c, 1, 50)); /* This write checks the free space. */
+    set_latency_ms(&c, SIM_WRITE, 100);
+    append_to(&c, 0, 5, 700 << 10);
+    assert_true(fixture_run(c.fx, 250));
+    assert_int_equal(log_end(c.members[4].log), 2);
+    check_power_loss_and_free(&c);
+}
+
+static void test_small_commits_without_journal_pass_a_long_sync(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 3, 0);
+    set_latency_ms(&c, SIM_SYNC_ALL, 9000);
+    sim_disk_hang(c.fx->node, 1U << SIM_SYNC, "many-9/", 9000000);
+    append_to(&c, 9, 10, 200 << 10);
+    assert_true(fixture_run(c.fx, 100));
+    append_to(&c, 0, 6, 50);
+    assert_true(fixture_run(c.fx, 500));
+    for (int i = 0; i < LOG_COUNT; i++) {
+        assert_int_equal(log_durable_end(c.members[i].log), i < 6 ? 2 : 1);
+    }
+    check_power_loss_and_free(&c);
+}
+
+/* The parts end in another order with each seed. */
+static void test_power_loss_in_concurrent_parts(void **state UNUSED)
+{
+    for (uint64_t op = 1; op <= 30; op++) {
+        struct log_set c;
+        open_used_logs(&c, op, 0);
+        assert_true(commit_to(&c, 1, 50));
+        fixture_crash_at(c.fx, op, SIM_POWER);
+        append_to(&c, 3, 8, 50);
+        (void)commit_to(&c, 3, op % 3 == 0 ? 700 << 10 : 140 << 10);
+        check_power_loss_and_free(&c);
+    }
+}
+
+static void test_one_part_hangs_or_fails(void **state UNUSED)
+{
+    static const char *const paths[] = {"many-0/0", "many-1/0", "many-2/0"};
+    for (int i = 0; i < 6; i++) {
+        struct log_set c;
+        open_used_logs(&c, (uint64_t)i + 1, 0);
+        if (i < 3) {
+            sim_disk_hang(c.fx->node, 1U << SIM_SYNC, paths[i], 9000000);
+        } else {
+            sim_disk_fail(c.fx->node, 1U << SIM_SYNC, paths[i % 3], 1, ERR_IO, false);
+        }
+        append_to(&c, 0, 3, 140 << 10);
+        assert_true(fixture_run(c.fx, 1000));
+        assert_int_equal(log_durable_end(c.members[i % 3].log), 1);
+        assert_int_equal(log_dir_failed(c.fx->dir), i >= 3);
+        check_power_loss_and_free(&c);
+    }
+}
+
+static void test_one_part_finds_the_disk_full(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 4, 0);
+    assert_true(commit_to(&c, 1, 50));
+    sim_disk_fail(c.fx->node, 1U << SIM_WRITE, "many-2/0", 1, ERR_NO_SPACE, false);
+    assert_true(commit_to(&c, 6, 600 << 10));
+    assert_int_equal(sim_disk_failed(c.fx->node), 1);
+    assert_int_equal(log_durable_end(c.members[2].log), 2);
+    check_power_loss_and_free(&c);
+}
+
+/* The checkpoint has one file that takes several steps, and several steps of small files. */
+static void test_power_loss_in_paced_checkpoint(void **state UNUSED)
+{
+    bool has_finished = false;
+    for (uint64_t op = 1; !has_finished; op += 3) {
+        struct log_set c;
+        open_used_logs(&c, op, 2 << 20);
+        uint64_t syncfs_calls = sim_disk_ops_of(c.fx->node, SIM_SYNC_ALL);
+        assert_true(commit_to(&c, LOG_COUNT, 50));
+        while (!c.fx->dir->journal.checkpoint_running) {
+            assert_true(commit_to(&c, 1, 100 << 10));
+        }
+        fixture_crash_at(c.fx, op, SIM_POWER);
+        has_finished = commit_to(&c, 2, 50) && fixture_run(c.fx, 1000);
+        assert_true(!has_finished || log_dir_journal_stats(c.fx->dir).checkpoints == 1);
+        assert_int_equal(sim_disk_ops_of(c.fx->node, SIM_SYNC_ALL), syncfs_calls);
+        check_power_loss_and_free(&c);
+    }
+}
+
+static void test_burst_takes_several_journal_rounds(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 5, 1 << 20);
+    assert_true(commit_to(&c, LOG_COUNT, 16 << 10));
+    assert_int_equal(log_dir_journal_stats(c.fx->dir).commits, 2);
+    assert_int_equal(c.fx->dir->journal.log_count, LOG_COUNT);
+    check_power_loss_and_free(&c);
+}
+
 static void test_journal_leaves_half_of_the_file_cache(void **state)
 {
     (void)state;
@@ -619,6 +778,14 @@ int main(void)
         cmocka_unit_test(test_torn_index_at_the_recovery_point),
         cmocka_unit_test(test_power_after_a_clean_stop),
         cmocka_unit_test(test_epoch_checkpoints_enospc),
+        cmocka_unit_test(test_files_are_synced_concurrently),
+        cmocka_unit_test(test_large_round_is_written_concurrently),
+        cmocka_unit_test(test_small_commits_without_journal_pass_a_long_sync),
+        cmocka_unit_test(test_power_loss_in_concurrent_parts),
+        cmocka_unit_test(test_one_part_hangs_or_fails),
+        cmocka_unit_test(test_one_part_finds_the_disk_full),
+        cmocka_unit_test(test_power_loss_in_paced_checkpoint),
+        cmocka_unit_test(test_burst_takes_several_journal_rounds),
         cmocka_unit_test(test_journal_leaves_half_of_the_file_cache),
         cmocka_unit_test(test_small_commit_does_not_wait_for_bulk_round),
         cmocka_unit_test(test_few_files),

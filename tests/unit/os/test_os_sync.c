@@ -21,6 +21,7 @@ static void (*during_next_sync)(void);
 static sem_t consumed;
 static sem_t may_return;
 static int waits;
+static bool consumer_writes_back;
 static pthread_t consumer;
 static struct env_fs *fs;
 static struct env_file *file;
@@ -30,6 +31,7 @@ static char dir[40];
 int __wrap_fdatasync(int fd);
 int __wrap_fsync(int fd);
 int __wrap_syncfs(int fd);
+int __wrap_sync_file_range(int fd, int64_t at, int64_t size, unsigned flags);
 int __wrap_uname(struct utsname *name);
 int __wrap_pthread_cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex);
 int __real_pthread_cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex);
@@ -53,6 +55,11 @@ int __wrap_fsync(int fd)
 }
 
 int __wrap_fdatasync(int fd)
+{
+    return __wrap_fsync(fd);
+}
+
+int __wrap_sync_file_range(int fd, UNUSED int64_t at, UNUSED int64_t size, UNUSED unsigned flags)
 {
     return __wrap_fsync(fd);
 }
@@ -86,7 +93,11 @@ static enum err run_sync(void)
 static void *consume_error(void *arg)
 {
     is_consumer = true;
-    (void)run_sync();
+    if (consumer_writes_back) {
+        env_fs_write_back(fs, file, 0, 0, true);
+    } else {
+        (void)run_sync();
+    }
     return arg;
 }
 
@@ -152,6 +163,10 @@ static void test_error_reaches_every_caller(void **state)
         check_race(true);
         check_race(false);
     }
+    kind = SYNC_FILE;
+    consumer_writes_back = true;
+    check_race(true);
+    check_race(false);
 }
 
 /* syncfs(2): write-back errors are reported since Linux 5.8. */
