@@ -282,6 +282,30 @@ static enum err write_new_marker(struct truncate_task *t, struct env_fs *fs)
     return env_fs_sync_data(fs, file, &task->text);
 }
 
+static void note_marker(void *markers, const char *name, UNUSED bool is_dir)
+{
+    struct offset_list *list = markers;
+    if (strncmp(name, JOURNAL_FILE "-", sizeof JOURNAL_FILE) == 0) {
+        *MEM_PUSH(list->items, list->count, list->capacity) =
+            strtoll(name + sizeof JOURNAL_FILE, NULL, 16);
+    }
+}
+
+/* An attempt that failed on a full disk may have left another marker, with a commit point. */
+static enum err remove_old_markers(struct truncate_task *t, struct env_fs *fs)
+{
+    struct offset_list markers = {0};
+    enum err e = env_fs_list(fs, t->task.path, note_marker, &markers, &t->task.text);
+    FOR_EACH(marker, markers.items, markers.count) {
+        if (e == ERR_NONE && *marker != t->point.marker && *marker != t->journal_marker) {
+            e = journal_remove_marker(fs, t->task.path, (uint32_t)*marker, &t->task.text);
+        }
+    }
+    mem_free(markers.items);
+    RETURN_IF_ERROR(e);
+    return journal_remove_marker(fs, t->task.path, t->journal_marker, &t->task.text);
+}
+
 /* A backup of the partition from before the truncation must not match later journal entries, and
  * the commit point must not outlive its records. The remaining records get their point first. */
 static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
@@ -296,8 +320,8 @@ static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
         e = write_new_marker(t, fs);
         e = e == ERR_NO_SPACE ? ERR_NONE : e;
     }
-    if (e == ERR_NONE) {
-        e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
+    if (e == ERR_NONE && t->journal_marker != 0) {
+        e = remove_old_markers(t, fs);
     }
     t->has_replaced_marker = e == ERR_NONE && (t->journal_marker != 0 || t->point.marker != 0);
     RETURN_IF_ERROR(e);

@@ -244,6 +244,21 @@ static void test_truncated_records_do_not_return(void **state)
     }
 }
 
+static void test_repeated_truncation_leaves_no_old_commit_point(void **state UNUSED)
+{
+    struct log_fixture *fx = open_log(1);
+    int count = 0;
+    commit(fx, 8, 100);
+    sim_disk_fail(fx->node, 1U << SIM_UNLINK, JOURNAL_FILE "-", 1, ERR_NO_SPACE, false);
+    fixture_truncate(fx, 4);
+    assert_true(fixture_run(fx, 5000));
+    assert_int_equal(sim_disk_failed(fx->node), 1);
+    sim_disk_walk(fx->node, PARTITION, count_journal_files, &count);
+    assert_int_equal(count, 1);
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
 static void test_replay_survives_power_loss(void **state)
 {
     (void)state;
@@ -823,6 +838,7 @@ int main(void)
         cmocka_unit_test(test_offset_checkpoints_do_not_rely_on_journal),
         cmocka_unit_test(test_clean_close_leaves_no_trace),
         cmocka_unit_test(test_truncated_records_do_not_return),
+        cmocka_unit_test(test_repeated_truncation_leaves_no_old_commit_point),
         cmocka_unit_test(test_replay_survives_power_loss),
         cmocka_unit_test(test_journal_of_missing_segment_is_set_aside),
         cmocka_unit_test(test_replay_after_cleanup_job),
