@@ -99,14 +99,13 @@ static void submit_parts(struct sync_round *round, size_t count)
     }
 }
 
-/* A write that finds too little free space must stop the later ones, so its round is not split. */
 static void submit_round(struct sync_round *round)
 {
     struct sync_group *group = round->group;
     const struct sync_group_ops *ops = group->ops;
     size_t parts = ops->count_parts != NULL ? ops->count_parts(round) : 1;
     parts = MIN(parts, round->item_count);
-    if (parts > 1 && !ARRAY_ANY(item, round->items, round->item_count, item->write.checks_space)) {
+    if (parts > 1) {
         submit_parts(round, MIN(parts, (size_t)SYNC_ROUND_MAX_PARTS));
     } else if (ops->is_short != NULL && ops->is_short(group->dir)) {
         env_job_submit_short(group->dir->env, group->queue, &round->task.base.job);
@@ -163,7 +162,6 @@ static void start_round(struct env_post *post)
     struct sync_round *round =
         task_new(sizeof *round + limit * sizeof round->items[0], dir, NULL, &task_ops);
     round->group = group;
-    size_t path_count = 0;
     while (!list_empty(&group->waiting) && round->item_count < limit) {
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
         if (round->item_count > 0 && ops->has_room != NULL && !ops->has_room(round, member->log)) {
@@ -176,12 +174,13 @@ static void start_round(struct env_post *post)
         if (ops->prepare(member->log, item)) {
             ASSERT(member->state == SYNC_IDLE);
             member->state = SYNC_RUNNING;
-            path_count += item->path != NULL;
+            round->path_count += item->path != NULL;
             round->item_count++;
         }
     }
-    round->lock =
-        dir_prefers_sync_all(dir, round->file_count + path_count) ? env_file_ref(dir->lock) : NULL;
+    round->lock = dir_prefers_sync_all(dir, round->file_count + round->path_count)
+                      ? env_file_ref(dir->lock)
+                      : NULL;
     group->running = true;
     group->started_ms = env_now_ms(dir->env);
     group->started_us = dir->env->callback_start_us;

@@ -56,6 +56,7 @@ struct sync_round {
     struct env_file **files; /* counted references to the open files to sync */
     size_t file_count;
     size_t file_capacity;
+    size_t path_count; /* the items that have a path */
     struct journal_commit commit;
     struct commit_totals measured; /* The job sets the times. */
     bool is_split;

@@ -97,11 +97,12 @@ static void choose_sync_method(struct sync_round *round)
         (size_t)dir->journal.log_count > 2 * round->item_count ||
         (round->group == &dir->small_committer &&
          (dir->committers[ENV_WORKER_COMMIT].running || dir->committers[ENV_WORKER_BULK].running));
-    if (has_other_writes && round->file_count <= SEPARATE_SYNCS_MAX) {
+    if (has_other_writes && round->file_count + round->path_count <= SEPARATE_SYNCS_MAX) {
         RELEASE_AND_NULL(env_file_unref, round->lock);
     }
 }
 
+/* Combined writes are small, so they need not wait for another part's check of the free space. */
 static size_t count_parts(const struct sync_round *round)
 {
     return round->lock != NULL ? 1 : round->item_count;

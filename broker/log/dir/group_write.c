@@ -254,10 +254,14 @@ static bool is_short(const struct log_dir *dir UNUSED)
     return true; /* A write only copies to the page cache. */
 }
 
+/* A write that finds too little free space must stop the later ones, so its round is not split. */
 static size_t count_parts(const struct sync_round *round)
 {
     int64_t bytes = 0;
     FOR_EACH(item, round->items, round->item_count) {
+        if (item->write.checks_space) {
+            return 1;
+        }
         bytes += item->write.bytes;
     }
     return (size_t)(bytes / PART_MIN_BYTES);

@@ -61,7 +61,7 @@ struct journal {
     struct list logs; /* the logs that have unreleased entries */
     int log_count;
     bool has_abandoned_entries; /* A log was freed without being closed, so the file must stay. */
-    size_t copied_bytes;        /* the total size of the logs' pending copies */
+    size_t copied_bytes;        /* the total capacity of the logs' pending copies */
     int64_t memory_bytes;       /* for those copies and the running commit */
     struct journal_policy policy;
 

@@ -127,7 +127,7 @@ static void append_batches(struct bytes *out, const struct segment_write *write)
 void journal_drop_copy(struct log *log)
 {
     if (log->activity->journal.copy.size > 0) {
-        log->dir->journal.copied_bytes -= log->activity->journal.copy.size;
+        log->dir->journal.copied_bytes -= log->activity->journal.copy.capacity;
         bytes_free(&log_activate(log)->journal.copy);
     }
 }
@@ -149,10 +149,11 @@ void journal_on_write(struct log *log, const struct segment_write *write, bool c
         member->copy_start_offset = log->written;
     }
     ASSERT(entry->position + (int64_t)member->copy.size == write->position);
+    size_t old_capacity = member->copy.capacity;
     append_batches(&member->copy, write);
     entry->size = member->copy.size;
     entry->end_offset = write->end_offset;
-    journal->copied_bytes += (size_t)write->bytes;
+    journal->copied_bytes += member->copy.capacity - old_capacity;
 }
 
 static void add_entry(const struct log *log, struct bytes *content, struct journal_entry entry)

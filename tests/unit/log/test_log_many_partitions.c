@@ -173,6 +173,7 @@ struct log_set {
     int failed;
     bool durable_wanted;
     bool few_files;
+    struct log_events events;
 };
 
 static void log_set_opened(void *ctx, struct log *log, const struct log_open_result *opened)
@@ -194,8 +195,6 @@ static void log_set_closed(void *ctx, enum err error, const struct err_text *tex
     m->set->failed += error != ERR_NONE;
     m->set->waiting--;
 }
-
-static const struct log_events no_events = {0};
 
 static bool all_completed(void *ctx)
 {
@@ -230,7 +229,7 @@ static bool log_set_open(struct log_set *c)
         m->set = c;
         c->waiting++;
         m->log = log_open(c->fx->dir, "many", i, &c->fx->topic_id, &c->fx->config,
-                          ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &no_events, log_set_opened, m);
+                          ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &c->events, log_set_opened, m);
     }
     return log_set_wait(c);
 }
@@ -508,7 +507,6 @@ static void test_large_round_is_written_concurrently(void **state UNUSED)
 {
     struct log_set c;
     open_used_logs(&c, 2, 0);
-    assert_true(commit_to(&c, 1, 50)); /* This write checks the free space. */
     set_latency_ms(&c, SIM_WRITE, 100);
     append_to(&c, 0, 5, 700 << 10);
     assert_true(fixture_run(c.fx, 250));
@@ -622,6 +620,147 @@ static void test_journal_leaves_half_of_the_file_cache(void **state)
     assert_int_equal(c.fx->dir->files.idle_count, LOG_COUNT - c.fx->dir->journal.log_count);
     assert_true(log_set_close(&c));
     fixture_free(c.fx);
+}
+
+static void ignore_full_disk(void *ctx UNUSED, struct log *log UNUSED)
+{
+}
+
+/* Only a log whose owner handles a full disk checks the free space, about once a second. */
+static void require_space_check(struct log_set *c)
+{
+    c->events.full = ignore_full_disk;
+    assert_true(log_set_close(c) && log_set_open(c) && commit_to(c, LOG_COUNT, 50));
+    assert_true(fixture_run(c->fx, 1000));
+    c->fx->dir->space.sampled_ms -= 60000;
+}
+
+static void test_commit_that_checks_space_syncs_concurrently(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 6, 0);
+    require_space_check(&c);
+    set_latency_ms(&c, SIM_SYNC, 1000);
+    int64_t start_ms = env_now_ms(c.fx->env);
+    assert_true(commit_to(&c, 3, 50));
+    assert_int_equal((env_now_ms(c.fx->env) - start_ms) / 1000, 2);
+    check_power_loss_and_free(&c);
+}
+
+static void test_large_writes_wait_for_the_space_check(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 7, 0);
+    require_space_check(&c);
+    sim_disk_fail(c.fx->node, 1U << SIM_WRITE, "many-0/0", 1, ERR_NO_SPACE, false);
+    append_to(&c, 0, 5, 700 << 10);
+    assert_true(fixture_run(c.fx, 200) && log_dir_full(c.fx->dir));
+    assert_int_equal(log_end(c.members[4].log), 2);
+    check_power_loss_and_free(&c);
+}
+
+/* After a restart, each log's first commit also syncs its directory, for the marker file. */
+static void test_directories_count_as_separate_syncs(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 8, 0);
+    assert_true(log_set_close(&c) && log_set_open(&c));
+    sim_disk_hang(c.fx->node, 1U << SIM_SYNC, "many-0/", 9000000);
+    append_to(&c, 0, 1, 200 << 10);
+    assert_true(fixture_run(c.fx, 500));
+    uint64_t syncs = sim_disk_ops_of(c.fx->node, SIM_SYNC);
+    append_to(&c, 1, LOG_COUNT, 50);
+    assert_true(fixture_run(c.fx, 2000));
+    assert_int_equal(log_durable_end(c.members[LOG_COUNT - 1].log), 2);
+    assert_in_range(sim_disk_ops_of(c.fx->node, SIM_SYNC) - syncs, 1, LOG_COUNT / 2);
+    check_power_loss_and_free(&c);
+}
+
+static void test_copies_behind_a_slow_commit_stay_within_their_memory(void **state UNUSED)
+{
+    struct log_set c;
+    open_used_logs(&c, 9, 1 << 20);
+    c.fx->dir->journal.memory_bytes = 2 << 20;
+    sim_disk_hang(c.fx->node, 1U << SIM_WRITE, JOURNAL_FILE, 9000000);
+    for (int i = 0; i < 2 * LOG_COUNT; i++) {
+        append_to(&c, i / 2, i / 2 + 1, i % 2 == 0 ? 50 << 10 : 50);
+        assert_true(fixture_run(c.fx, 50));
+    }
+    size_t bytes = 0;
+    FOR_EACH(m, c.members, LOG_COUNT) {
+        bytes += m->log->activity->journal.copy.capacity;
+    }
+    assert_in_range(bytes, 900 << 10, 1100 << 10);
+    check_power_loss_and_free(&c);
+}
+
+enum { BUSY_LOGS = 8, BUSY_STEPS = 200 };
+
+/* sizes[offset] is the size of the log up to that offset. Random sizes tell the batches apart. */
+static void append_or_truncate(struct log_set *c, struct log *log, int64_t *sizes)
+{
+    uint64_t choice = env_random(c->fx->env) % 16;
+    uint64_t amount = env_random(c->fx->env);
+    int64_t end = log_assigned_end(log);
+    if (choice == 0) {
+        log_truncate(log, MAX(end - 1 - (int64_t)(amount % 3), 1));
+    } else if (choice == 1) {
+        log_set_separate_commit(log, amount % 4 == 0);
+    } else {
+        struct log_append_result result;
+        struct buf *buf =
+            fixture_build(c->fx, 1, 1 + amount % (choice == 2 ? 700000 : 9000), -1, 1000);
+        log_append_as_leader(log, buf, 0, buf->size, 0, &result);
+        assert_int_equal(result.error, 0);
+        sizes[end + 1] = sizes[end] + (int64_t)buf->size;
+        buf_unref(buf);
+    }
+}
+
+/* Like followers, the logs append, roll and truncate without waiting for their commits. */
+static void test_power_loss_among_overlapping_commits(void **state UNUSED)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct log_set c;
+        int64_t sizes[BUSY_LOGS][BUSY_STEPS + 2] = {0};
+        int64_t ends[BUSY_LOGS]; /* -1 while a truncation is incomplete */
+        open_used_logs(&c, seed, (int32_t)(seed % 3) << 18);
+        c.fx->config.segment_bytes = 750000;
+        for (int i = 0; i < BUSY_LOGS; i++) {
+            log_configure(c.members[i].log, &c.fx->config);
+            sizes[i][1] = log_bytes(c.members[i].log);
+        }
+        sim_disk_latency(c.fx->node, SIM_SYNC, (struct sim_latency){100, 20000, 0, 0});
+        if (seed % 4 == 0) {
+            sim_disk_fail(c.fx->node, 1U << SIM_WRITE, "many-", 1 + seed % 50, ERR_NO_SPACE, false);
+        }
+        for (uint64_t step = seed % 100; step < BUSY_STEPS; step++) {
+            uint64_t i = env_random(c.fx->env) % BUSY_LOGS;
+            append_or_truncate(&c, c.members[i].log, sizes[i]);
+            assert_true(step % 5 != 0 || fixture_run(c.fx, 1 + (int64_t)(seed % 7) * 10));
+        }
+        c.durable_wanted = seed % 5 == 0;
+        assert_true(log_set_wait(&c));
+        for (int i = 0; i < BUSY_LOGS; i++) {
+            const struct log *log = c.members[i].log;
+            assert_false(log_failed(log));
+            ends[i] = log_is_truncating(log) ? -1 : log_assigned_end(log);
+        }
+        fixture_crash(c.fx, SIM_POWER);
+        log_set_drop(&c);
+        sim_disk_heal(c.fx->node);
+        fixture_restart(c.fx);
+        assert_true(log_set_open(&c) && c.failed == 0);
+        for (int i = 0; i < BUSY_LOGS; i++) {
+            const struct log *log = c.members[i].log;
+            assert_null(log->damage);
+            if (ends[i] >= 0) {
+                assert_in_range(log_end(log), c.members[i].durable, ends[i]);
+                assert_int_equal(log_bytes(log), sizes[i][log_end(log)]);
+            }
+        }
+        check_power_loss_and_free(&c);
+    }
 }
 
 static int files_open(const struct log_set *c)
@@ -753,7 +892,7 @@ static void test_opening_activates_few_logs_at_once(void **state)
         members[i].set = &set;
         members[i].log =
             log_open(set.fx->dir, "many", i, &set.fx->topic_id, &set.fx->config, ENV_WORKER_APPEND,
-                     ENV_WORKER_COMMIT, &no_events, log_set_opened, &members[i]);
+                     ENV_WORKER_COMMIT, &set.events, log_set_opened, &members[i]);
     }
     const struct dir_active_logs *active = &set.fx->dir->active;
     assert_in_range(active->kept + active->added, 1, COUNT / 4);
@@ -788,6 +927,11 @@ int main(void)
         cmocka_unit_test(test_burst_takes_several_journal_rounds),
         cmocka_unit_test(test_journal_leaves_half_of_the_file_cache),
         cmocka_unit_test(test_small_commit_does_not_wait_for_bulk_round),
+        cmocka_unit_test(test_commit_that_checks_space_syncs_concurrently),
+        cmocka_unit_test(test_large_writes_wait_for_the_space_check),
+        cmocka_unit_test(test_directories_count_as_separate_syncs),
+        cmocka_unit_test(test_copies_behind_a_slow_commit_stay_within_their_memory),
+        cmocka_unit_test(test_power_loss_among_overlapping_commits),
         cmocka_unit_test(test_few_files),
         cmocka_unit_test(test_one_file_too_many),
         cmocka_unit_test(test_last_writes_find_a_file),
