@@ -40,7 +40,7 @@ static const struct planned_spec {
     /* Each unit allows three reads at once, and a read holds one batch at a time. */
     [PLANNED_IO_THREADS] = {"log reads", ON_BROKER | PER_LOG_DIR | IS_CEILING, 4, 2 * MIB, 1,
                             .setting = "num.io.threads"},
-    /* malloc and the cache of small blocks together keep twice as much as the pool of buffers. */
+    /* The pool of buffers and malloc keep one unit each. Small blocks and zstd share the third. */
     [PLANNED_FREE_BUFFERS] = {"free buffers", AT_START, 8, 3, 256 * KIB, .max = 32 * MIB},
     /* Administrators may fill the backlog twice over. */
     [PLANNED_AUDIT_BACKLOG] = {"audit backlog", AT_START, 2, 2, 256 * KIB, .max = 16 * MIB},

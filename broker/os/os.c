@@ -16,6 +16,7 @@
 #include "broker/os/os_internal.h"
 #include "broker/os/s3/s3_store.h"
 #include "common/base/mem_cache.h"
+#include "common/wire/decompress.h"
 
 #ifdef __SANITIZE_ADDRESS__
 enum { BUF_POOL_BYTES = 0 }; /* Reusing buffers would hide invalid accesses. */
@@ -231,12 +232,12 @@ static void on_trim_due(struct env_timer *timer)
  * memory to the kernel instead. */
 void os_set_free_buffer_limit(struct os *os, size_t bytes)
 {
-    size_t small_block_bytes = bytes / 2;
     os->free_buffer_bytes = BUF_POOL_BYTES > 0 ? bytes : 0;
     mallopt(M_ARENA_MAX, 2);
-    mallopt(M_TRIM_THRESHOLD, (int)(2 * bytes - small_block_bytes));
+    mallopt(M_TRIM_THRESHOLD, (int)bytes);
     mallopt(M_MMAP_THRESHOLD, (int)bytes);
-    mem_cache_set_limit(small_block_bytes);
+    mem_cache_set_limit(bytes / 2);
+    decompressor_set_spare_limit(bytes / 2);
     buf_pool_set_limit(os->free_buffer_bytes);
 }
 

@@ -13,6 +13,9 @@ enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT
 /* A further spare context exists only once that many threads have decompressed at the same time. */
 enum { ZSTD_SPARES = 8 };
 
+static _Atomic size_t further_spare_bytes;
+static _Atomic size_t further_spare_limit_bytes;
+
 struct decompressor {
     enum batch_codec codec;
     struct wire_in in;
@@ -47,11 +50,24 @@ static _Atomic(ZSTD_DCtx *) *find_zstd_spare(const uint8_t *data, size_t size)
     return data[WINDOW_AT] % MANTISSAS == 0 && exponent < EXPONENTS ? by_exponent[exponent] : NULL;
 }
 
+void decompressor_set_spare_limit(size_t bytes)
+{
+    further_spare_limit_bytes = bytes;
+}
+
+size_t decompressor_spare_bytes(void)
+{
+    return further_spare_bytes;
+}
+
 static void acquire_zstd(struct decompressor *d)
 {
     d->zstd_spare = find_zstd_spare(d->in.at, wire_in_left(&d->in));
     for (int i = 0; d->zstd_spare != NULL && d->zstd == NULL && i < ZSTD_SPARES; i++) {
         d->zstd = atomic_exchange(&d->zstd_spare[i], NULL);
+        if (i > 0 && d->zstd != NULL) {
+            further_spare_bytes -= ZSTD_sizeof_DCtx(d->zstd);
+        }
     }
     if (d->zstd == NULL) {
         d->zstd = ZSTD_createDCtx();
@@ -60,13 +76,29 @@ static void acquire_zstd(struct decompressor *d)
     }
 }
 
+/* Returns false if the caller still owns the context. */
+static bool keep_further_spare(_Atomic(ZSTD_DCtx *) *spares, ZSTD_DCtx *context)
+{
+    size_t bytes = ZSTD_sizeof_DCtx(context);
+    bool fits = (further_spare_bytes += bytes) <= further_spare_limit_bytes;
+    for (int i = 1; fits && i < ZSTD_SPARES; i++) {
+        ZSTD_DCtx *empty = NULL;
+        if (atomic_compare_exchange_strong(&spares[i], &empty, context)) {
+            return true;
+        }
+    }
+    further_spare_bytes -= bytes;
+    return false;
+}
+
 static void release_zstd(struct decompressor *d)
 {
     enum { SPARE_BYTES_MAX = 4 << 20 };
     if (d->zstd_spare != NULL && ZSTD_sizeof_DCtx(d->zstd) <= SPARE_BYTES_MAX) {
         ZSTD_DCtx_reset(d->zstd, ZSTD_reset_session_only);
-        for (int i = 0; d->zstd != NULL && i < ZSTD_SPARES; i++) {
-            d->zstd = atomic_exchange(&d->zstd_spare[i], d->zstd);
+        d->zstd = atomic_exchange(&d->zstd_spare[0], d->zstd);
+        if (d->zstd != NULL && keep_further_spare(d->zstd_spare, d->zstd)) {
+            return;
         }
     }
     ZSTD_freeDCtx(d->zstd);

@@ -21,6 +21,11 @@ enum err decompressor_read(struct decompressor *d, struct bytes *out, struct err
 /* Frees the decompressor. `d` may be NULL. */
 void decompressor_free(struct decompressor *d);
 
+/* The process keeps one zstd context of each common window size for reuse. These set the limit on
+ * the further contexts of concurrent threads, initially 0, and return their size. Thread-safe. */
+void decompressor_set_spare_limit(size_t bytes);
+size_t decompressor_spare_bytes(void);
+
 /* Decompresses all of `data` and appends the result to `out`. On failure it appends nothing and
  * returns one of the errors of decompressor_read. */
 enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,

@@ -385,6 +385,33 @@ static void test_zstd_result_does_not_depend_on_earlier_batches(void **state)
     bytes_free(&plain);
 }
 
+static void test_spare_zstd_contexts_stay_within_their_limit(void **state)
+{
+    (void)state;
+    enum { LIMIT_BYTES = 4 << 20, AT_ONCE = 8 };
+    decompressor_set_spare_limit(LIMIT_BYTES);
+    struct bytes plain = make_plain(2 << 20, 0);
+    for (int round = 0; round < 4; round++) {
+        struct bytes frame = compress_with_window(&plain, 20 - round / 2);
+        struct decompressor *all[AT_ONCE];
+        struct bytes out = {0};
+        for (int i = 0; i < AT_ONCE; i++) {
+            all[i] = decompressor_new(BATCH_ZSTD, frame.data, frame.size, SIZE_MAX);
+            assert_int_equal(decompressor_read(all[i], &out, NULL), ERR_NONE);
+        }
+        if (round == 1) { /* All the spares of the first round are in use. */
+            assert_int_equal(decompressor_spare_bytes(), 0);
+        }
+        for (int i = 0; i < AT_ONCE; i++) {
+            decompressor_free(all[i]);
+        }
+        assert_in_range(decompressor_spare_bytes(), LIMIT_BYTES / 2, LIMIT_BYTES);
+        bytes_free(&out);
+        bytes_free(&frame);
+    }
+    bytes_free(&plain);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +428,7 @@ int main(void)
         cmocka_unit_test(test_declared_lengths),
         cmocka_unit_test(test_unknown_codecs),
         cmocka_unit_test(test_zstd_result_does_not_depend_on_earlier_batches),
+        cmocka_unit_test(test_spare_zstd_contexts_stay_within_their_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
