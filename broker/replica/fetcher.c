@@ -5,10 +5,8 @@
  *
  * Happy path: the first request asks for a pipelined session, and a Barnabas leader agrees. The
  * fetcher then sends a request whenever it has stored more records, and keeps others waiting at the
- * leader, which answers one whenever it has new records. The number of requests grows with each
- * response that has records and shrinks with each empty one, so an idle fetcher has one. So has
- * one whose round trip takes less than a millisecond. The leader
- * sends at most a request's max_bytes beyond what is stored (broker/api/fetch_progress.h).
+ * leader, which answers one whenever it has new records. fetch_pacing.h decides how many. The
+ * leader sends at most a request's max_bytes beyond what is stored (broker/api/fetch_progress.h).
  *
  * Any other leader gets one request at a time, after the previous response is stored. If a
  * partition becomes ready while that leader is delaying a fetch, the session's next request
@@ -44,13 +42,6 @@ enum { FORGOTTEN_SLICES_MAX = 8 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
 enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6, CHECKS_PER_MS = 50 };
-/* A request that reports nothing follows the previous one after this time. The pause spreads the
- * requests over a round trip, and lets a nearby leader collect records for larger responses. It
- * grows with the partitions of the last response, whose writes cost CPU time. */
-enum { INTERVAL_MIN_MS = 2, INTERVAL_MAX_MS = 10, PARTITIONS_PER_INTERVAL_MS = 2 };
-enum { ROUND_TRIP_EXPIRY_MS = 2000, ROUND_TRIP_MAX_MS = 10000 };
-/* One request is for the next high watermark, and one for the next records. */
-enum { UNPACED_CALLS = 2 };
 /* A fetcher with this many requests in flight is sure to get a response without a long wait. */
 enum { CALLS_MAX = REPLICA_FETCHES_WAITING_MAX + 8 };
 
@@ -108,7 +99,7 @@ static void cancel_fetch(struct fetcher *fetcher)
     }
     RELEASE_AND_NULL(call_free, fetcher->superseded);
     fetcher->call_count = 0;
-    fetcher->wanted_call_count = 1;
+    fetcher->pacing = fetch_pacing_initial();
     fetcher->session_epoch = 0;
     fetcher->is_pipelined = false;
     env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
@@ -156,24 +147,6 @@ static void handle_superseded(const struct fetch_call *call, const struct client
     }
 }
 
-static void measure_round_trip(const struct fetch_call *call, const struct fetch_response *response)
-{
-    struct fetcher *fetcher = call->fetcher;
-    int64_t sample_ms = MAX(fetcher->responded_ms - call->sent_ms - response->waited_ms, 0);
-    if (sample_ms <= fetcher->round_trip_ms ||
-        fetcher->responded_ms >= fetcher->round_trip_expires_ms) {
-        fetcher->round_trip_ms = (int32_t)MIN(sample_ms, ROUND_TRIP_MAX_MS);
-        fetcher->round_trip_expires_ms = fetcher->responded_ms + ROUND_TRIP_EXPIRY_MS;
-    }
-}
-
-/* Returns how many responses fit into a round trip. More would only wait in queues, and many small
- * responses cost both brokers far more CPU time than a few large ones. */
-static int32_t useful_response_count(const struct fetcher *fetcher)
-{
-    return 1 + fetcher->round_trip_ms;
-}
-
 static void handle_success(const struct fetch_call *call, const struct client_result *result)
 {
     struct fetcher *fetcher = call->fetcher;
@@ -190,18 +163,11 @@ static void handle_success(const struct fetch_call *call, const struct client_re
     }
     fetcher->applied_sequence =
         call->sequence + (fetcher->is_pipelined ? response->later_requests : 0);
-    if (fetcher->is_pipelined) {
-        measure_round_trip(call, response);
-    }
-    int32_t written_count = fetcher_session_apply(call, result);
-    fetcher->request_interval_ms =
-        MIN(INTERVAL_MIN_MS + written_count / PARTITIONS_PER_INTERVAL_MS, INTERVAL_MAX_MS);
-    if (written_count > 0) {
-        calls_max = MIN(calls_max, useful_response_count(fetcher));
-        fetcher->wanted_call_count = MIN(fetcher->wanted_call_count + 1, calls_max);
-    } else if (response->responses.count == 0) {
-        fetcher->wanted_call_count = MAX(fetcher->wanted_call_count - 1, 1);
-    }
+    struct paced_response paced = {.round_trip_ms =
+                                       fetcher->responded_ms - call->sent_ms - response->waited_ms,
+                                   .is_empty = response->responses.count == 0,
+                                   .written_count = fetcher_session_apply(call, result)};
+    fetch_pacing_on_response(&fetcher->pacing, paced, calls_max, fetcher->responded_ms);
 }
 
 static void handle_response(const struct fetch_call *call, const struct client_result *result)
@@ -297,7 +263,7 @@ static void send_fetch(struct fetcher *fetcher, int64_t wake_ms)
         fetcher->is_pipelined ||
         (fetcher->session_epoch == 0 && manager->config.replication.fetches_in_flight_max > 1);
     if (fetcher->is_pipelined) {
-        request->partition_max_responses = useful_response_count(fetcher);
+        request->partition_max_responses = fetch_pacing_partition_responses(&fetcher->pacing);
         update_session(fetcher, fetcher->session_id);
     }
     list_push(&fetcher->calls, &call->node);
@@ -416,15 +382,15 @@ static bool has_too_many_forgotten(const struct fetcher *fetcher)
 /* Returns when a pipelined session needs another request, even if it has nothing to report. */
 static int64_t next_request_ms(const struct fetcher *fetcher)
 {
-    if (fetcher->session_count == 0 || fetcher->call_count > fetcher->wanted_call_count) {
+    if (fetcher->session_count == 0 || fetcher->call_count > fetcher->pacing.wanted_requests) {
         return INT64_MAX;
     }
-    if (fetcher->call_count == fetcher->wanted_call_count) {
+    if (fetcher->call_count == fetcher->pacing.wanted_requests) {
         /* This request reaches the leader just as the last one expires. */
         return fetcher->sent_ms + fetcher->manager->config.replication.fetch_wait_max_ms;
     }
-    bool is_paced = fetcher->call_count >= UNPACED_CALLS || !list_empty(&fetcher->writing);
-    return fetcher->sent_ms + (is_paced ? fetcher->request_interval_ms : 0);
+    return fetcher->sent_ms + fetch_pacing_interval_ms(&fetcher->pacing, fetcher->call_count,
+                                                       !list_empty(&fetcher->writing));
 }
 
 /* These two functions send a request if one is due. They return when to call them again, or

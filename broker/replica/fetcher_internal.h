@@ -2,6 +2,7 @@
  * which decides what the request lists. */
 #pragma once
 
+#include "broker/replica/fetch_pacing.h"
 #include "broker/replica/follower.h"
 #include "common/wire/messages/fetch.h"
 
@@ -43,15 +44,12 @@ struct fetcher {
     /* The requests in flight, oldest first. Only a pipelined session has more than one. */
     struct list calls;
     int32_t call_count;
-    int32_t wanted_call_count;
-    int32_t request_interval_ms;
+    struct fetch_pacing pacing;
     struct fetch_call *superseded; /* May be NULL. It is not in `calls`. */
     int64_t sent_sequence;
     int64_t applied_sequence; /* The last request that the leader's latest response reflects. */
     int64_t sent_ms;
     int64_t responded_ms;
-    int32_t round_trip_ms; /* The shortest recent one, which excludes the time in queues. */
-    int64_t round_trip_expires_ms;
     int32_t overdue_doublings;
     int32_t failures;
     int64_t retry_at_ms;

@@ -77,7 +77,7 @@ def cloud_disk(system, runs):
     bed.set_disk_limits(latency_ms=1, requests_per_s=3000, mb_per_s=125)
     for _ in range(runs):
         with warm_free_memory(1 << 30):
-            light, heavy = produce_to_cloud_disk(bed, topic, 10), produce_to_cloud_disk(bed, topic, 50)
+            light, _, heavy = (produce_to_cloud_disk(bed, topic, mb_per_s) for mb_per_s in (10, 30, 50))
         yield dict(p50=heavy.p50_ms, writes=heavy.writes_per_s, throughput=heavy.mb_per_s, p99=light.p99_ms)
 
 

@@ -14,3 +14,4 @@ unit_test(test_leader_recovery SOURCES test_leader_recovery.c fixture.c ../metad
 unit_test(test_role SOURCES test_role.c USES replica wire base)
 unit_test(test_follower_pipeline SOURCES test_follower_pipeline.c fixture.c ../metadata/record_builders.c
   USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
+unit_test(test_fetch_pacing SOURCES test_fetch_pacing.c USES replica base)
