@@ -307,8 +307,14 @@ int os_run(struct os *os)
 {
     ASSERT(!os->drained);
     os->turns.read_at_us = 0; /* The work before the loop has delayed no client. */
-    mem_cache_attach();
+    bool caches_blocks = false;
     while (!os->drained) {
+        /* The cache scatters long-lived blocks, such as those of partitions that are opened at the
+         * start, so the loop uses it only once it has been busy with requests. */
+        if (!caches_blocks && os_network_is_offloading(os)) {
+            caches_blocks = true;
+            mem_cache_attach();
+        }
         uv_run(&os->loop, UV_RUN_ONCE);
         if (os_inline_is_enabled(os)) {
             run_callbacks(os); /* These submit the writes of the requests that just arrived. */
