@@ -356,6 +356,13 @@ static void fs_evict(struct env_file *file)
     (void)posix_fadvise(os_file_fd(file), 0, 0, POSIX_FADV_DONTNEED);
 }
 
+static void fs_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size,
+                          bool waits)
+{
+    const struct os_file *f = os_file(file);
+    os_write_back(fs, f->fd, f->path, at, size, waits);
+}
+
 static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     const struct os_file *f = os_file(file);
@@ -591,7 +598,7 @@ const struct env_fs_ops os_fs_ops = {
     .read_cached = fs_read_cached,
     .write = fs_write,
     .will_write = fs_will_write,
-    .write_back = os_write_back,
+    .write_back = fs_write_back,
     .evict = fs_evict,
     .sync_data = fs_sync_data,
     .truncate = fs_truncate,

@@ -112,19 +112,20 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
 }
 
 /* The call can consume the file's write error, so the tracker keeps it for the next sync. */
-void os_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size, bool waits)
+void os_write_back(struct env_fs *fs, int fd, const char *path, int64_t at, int64_t size,
+                   bool waits)
 {
     struct stat st;
-    if (fstat(os_file_fd(file), &st) != 0) {
+    if (fstat(fd, &st) != 0) {
         return;
     }
     struct sync_call call;
     sync_tracker_begin(&syncs_of(fs)->tracker, fs, &call, target_of(SYNC_FILE, &st));
     unsigned flags = SYNC_FILE_RANGE_WRITE | (waits ? SYNC_FILE_RANGE_WAIT_AFTER : 0);
-    int errnum = sync_file_range(os_file_fd(file), at, size, flags) == 0 ? 0 : errno;
+    int errnum = sync_file_range(fd, at, size, flags) == 0 ? 0 : errno;
     bool is_unavailable = errnum == ENOSYS || errnum == EPERM; /* in some sandboxes */
     enum err result = errnum == 0 || is_unavailable ? ERR_NONE : err_from_errno(errnum);
-    (void)sync_tracker_end(&syncs_of(fs)->tracker, fs, &call, result, os_file_path(file), NULL);
+    (void)sync_tracker_end(&syncs_of(fs)->tracker, fs, &call, result, path, NULL);
 }
 
 void os_sync_forget(struct env_fs *fs, const struct stat *st)

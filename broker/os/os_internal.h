@@ -224,7 +224,8 @@ void os_sync_record_duration(struct os *os, int64_t start_us);
 /* Syncs `fd` or its file system, with the guarantees in env.h. `path` is for the error text. */
 enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *path,
                  struct err_text *text);
-void os_write_back(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size, bool waits);
+void os_write_back(struct env_fs *fs, int fd, const char *path, int64_t at, int64_t size,
+                   bool waits);
 /* Clears any recorded fsync failure for the inode in `st`, which now belongs to an empty file or a
  * new directory. */
 void os_sync_forget(struct env_fs *fs, const struct stat *st);
