@@ -1,7 +1,8 @@
 """Apache Kafka opens a log directory after a power cut, before barnabasd has replayed its journal.
 
 Kafka must start as after any unclean shutdown, without the records that only the journal has. After Kafka has written
-other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal.
+other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal. A partition
+that Kafka has neither changed nor closed gets its acknowledged records back (broker/log/journal/journal_replay.c).
 """
 import os
 import re
@@ -73,12 +74,14 @@ def run(image, broker, kafka_is_killed):
     assert read(broker) == expected
     if kafka_is_killed:
         kafka.kill9()
+        expected[0] = acknowledged[0]
     else:
         assert kafka.stop() in (0, 143)
 
     broker.start()
     assert read(broker) == expected, (read(broker), expected, broker.log())
     assert NOT_REPLAYED in broker.log(), broker.log()
+    [set_aside] = [name for name in os.listdir(broker.data) if name.endswith('.unreplayed')]
     # The new journal must work, and the old entries must not return with it.
     expected = joined(expected, write(broker, 'later', [JOURNALED] * len(PARTITIONS)))
     cut_power(image, broker)
@@ -89,7 +92,7 @@ def run(image, broker, kafka_is_killed):
     wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
     assert broker.stop() == 0, broker.log()
     left = [name for _, _, names in os.walk(broker.data) for name in names if name.startswith(JOURNAL)]
-    assert not left, 'these files of the journal remain after a clean stop: %s' % left
+    assert left == [set_aside], 'these files of the journal remain after a clean stop: %s' % left
 
 
 @pytest.mark.parametrize('file_system, kafka_is_killed', [('ext4', False), ('xfs', True)])
