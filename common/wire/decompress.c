@@ -80,7 +80,7 @@ static void acquire_zstd(struct decompressor *d)
 static bool keep_further_spare(_Atomic(ZSTD_DCtx *) *spares, ZSTD_DCtx *context)
 {
     size_t bytes = ZSTD_sizeof_DCtx(context);
-    bool fits = (further_spare_bytes += bytes) <= further_spare_limit_bytes;
+    bool fits = atomic_fetch_add(&further_spare_bytes, bytes) + bytes <= further_spare_limit_bytes;
     for (int i = 1; fits && i < ZSTD_SPARES; i++) {
         ZSTD_DCtx *empty = NULL;
         if (atomic_compare_exchange_strong(&spares[i], &empty, context)) {
