@@ -127,11 +127,25 @@ static int64_t earliest_clock_ms(const struct simulation *run)
     return time_ms;
 }
 
+static void note_deletion(const struct simulation *run, struct backed_up_partition *partition)
+{
+    struct stored_deleted_backup deleted;
+    if (read_row(run, STORED_DELETED_BACKUPS, partition, &deleted)) {
+        partition->deleted_ms = MIN(partition->deleted_ms, deleted.deleted_ms); /* A slow commit. */
+    }
+}
+
+void recovery_points_on_commit(struct simulation *run)
+{
+    for (size_t i = 0; run->tiering != NULL && i < run->tiering->points->count; i++) {
+        note_deletion(run, &run->tiering->points->items[i]);
+    }
+}
+
 static void note_metadata(struct simulation *run, struct backed_up_partition *partition)
 {
     const struct image_topic *topic =
         image_topic_by_id(checker_committed_image(run->checker), &partition->topic_id);
-    struct stored_deleted_backup deleted;
     struct stored_purge purge;
     partition->is_deleted = topic == NULL;
     if (topic != NULL) {
@@ -142,8 +156,8 @@ static void note_metadata(struct simulation *run, struct backed_up_partition *pa
         partition->history_ms = own != NULL ? strtoll(own, NULL, 10) : run->tiering->history_ms;
         partition->has_target = backup_history_has_target(run, topic->name);
         partition->deleted_ms = earliest_clock_ms(run);
-    } else if (read_row(run, STORED_DELETED_BACKUPS, partition, &deleted)) {
-        partition->deleted_ms = MIN(partition->deleted_ms, deleted.deleted_ms); /* A slow commit. */
+    } else {
+        note_deletion(run, partition);
     }
     if (partition->records.count > 0 && exempt(EXEMPT_REMOVED_TARGET, !partition->has_target)) {
         partition->records.count = 0;

@@ -15,6 +15,8 @@ struct recovery_points *recovery_points_new(void);
 void recovery_points_free(struct recovery_points *self);
 /* Notes the clocks, the leaders' reports and the purges. Call this after every event. */
 void recovery_points_step(struct simulation *run);
+/* Call this after each committed metadata batch. One event can commit a deletion and its expiry. */
+void recovery_points_on_commit(struct simulation *run);
 /* Call this when a broker has stored or deleted an object, before any damage to it. */
 void recovery_points_on_object(struct simulation *run, enum sim_store_op op, const char *key,
                                bool is_late);

@@ -9,6 +9,7 @@
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/healing.h"
+#include "tests/sim/checkers/recovery_points.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 static bool peek(const struct server *server, const char *dir, const struct tracked_log *tracked,
@@ -182,6 +183,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
                 healing_moves_on_commit(server->simulation);
+                recovery_points_on_commit(server->simulation);
             }
             if (tracked->on_commit != NULL) {
                 tracked->on_commit(server->simulation, data, &batch);
