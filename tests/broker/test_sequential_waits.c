@@ -264,6 +264,17 @@ static void test_small_records_do_not_wait_for_large_batches(void **state)
     assert_waits_at_most(&loads[0], 2.1);
 }
 
+static void test_three_partitions_sync_as_fast_as_one(void **state)
+{
+    (void)state;
+    struct load one = large_batches(1);
+    struct load three = large_batches(3);
+    measure(SLOW_DISKS, NULL, &one, 1);
+    measure(SLOW_DISKS, NULL, &three, 1);
+    assert_waits_at_most(&one, 2.1); /* the segment, and then the commit point */
+    assert_waits_at_most(&three, mean_waits(&one) + 0.5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +284,7 @@ int main(void)
         cmocka_unit_test(test_partition_gets_several_responses_per_round_trip),
         cmocka_unit_test(test_lone_record_takes_one_device_wait),
         cmocka_unit_test(test_small_records_do_not_wait_for_large_batches),
+        cmocka_unit_test(test_three_partitions_sync_as_fast_as_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
