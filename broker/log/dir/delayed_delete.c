@@ -1,10 +1,14 @@
 /* Removes deleted segments and partitions in the background after a delay. Files that are left by a
- * crash or shutdown are recognized by their suffix and removed at the next start. */
+ * crash or shutdown are recognized by their suffix and removed at the next start.
+ *
+ * Failure modes: a removal that fails is repeated after longer and longer delays. Its bytes count
+ * as set aside meanwhile, so that no write waits for them and no plan relies on them. */
 #include "broker/log/dir/delayed_delete.h"
 
 #include "broker/log/log_internal.h"
 
 enum { CHECKPOINT_WAIT_MS = 500, DEFAULT_DELAY_MS = 60000 };
+enum { RETRY_MIN_MS = 1000, RETRY_MAX_MS = 60000 };
 
 struct removal {
     struct list node;
@@ -12,14 +16,13 @@ struct removal {
     struct log_dir *dir;
     struct deleted_files files; /* The topic is NULL unless the delay exceeds the default. */
     bool segment;
+    int64_t retry_ms; /* the delay after the last failed attempt, or 0 */
 };
 
 struct remove_task {
     struct task task;
-    char *path;
+    struct removal *removal; /* It is in no list while the task has it. */
     bool keeps_directory;
-    bool segment;
-    int64_t bytes;
 };
 
 struct names {
@@ -82,43 +85,67 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
 static void remove_run(struct task *task, struct env_fs *fs)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
-    if (t->segment) {
-        task->error = remove_segment(fs, t->path, &task->text);
+    const char *path = t->removal->files.path;
+    if (t->removal->segment) {
+        task->error = remove_segment(fs, path, &task->text);
     } else if (t->keeps_directory) {
-        task->error = remove_files(fs, t->path, false, &task->text);
+        task->error = remove_files(fs, path, false, &task->text);
     } else {
-        task->error = dir_remove_tree(fs, t->path, false, &task->text);
+        task->error = dir_remove_tree(fs, path, false, &task->text);
     }
 }
 
 /* Lets the writes that wait for space try again. */
-static void record_removal(struct log_dir *dir, int64_t bytes)
+static void record_removal(const struct removal *removal)
 {
-    dir->space.removed_bytes += bytes;
+    struct log_dir *dir = removal->dir;
+    if (removal->retry_ms > 0) {
+        dir->space.unremovable_bytes -= removal->files.bytes;
+        dir->space.deleted_bytes += removal->files.bytes;
+    }
+    dir->space.removed_bytes += removal->files.bytes;
     dir->space.was_freed = true;
     FOR_EACH(other, dir->set_aside.reviewer.dirs, dir->set_aside.reviewer.dir_count) {
         (*other)->space.was_freed = true;
     }
 }
 
-static void remove_finished(struct task *task)
+static void retry_removal(struct removal *removal, const char *cause)
 {
-    struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
-    if (t->bytes > 0) {
-        record_removal(task->dir, t->bytes);
+    struct log_dir *dir = removal->dir;
+    if (removal->retry_ms == 0) {
+        env_warn(
+            dir->env,
+            "cannot remove %s, and will try again; correct the cause, or remove it by hand: %s",
+            removal->files.path, cause);
+        dir->space.deleted_bytes -= removal->files.bytes;
+        dir->space.unremovable_bytes += removal->files.bytes;
     }
-    if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
-        env_warn(task->dir->env, "cannot remove %s; will retry at the next start: %s", t->path,
-                 task->text.text);
-    } else if (task->error == ERR_NONE && t->keeps_directory && !task->dir->failed) {
-        dir_remove_later(task->dir, t->path, 0, CHECKPOINT_WAIT_MS);
+    ASSERT(dir->space.deleted_bytes >= dir->space.removed_bytes);
+    removal->retry_ms = MIN(MAX(2 * removal->retry_ms, RETRY_MIN_MS), RETRY_MAX_MS);
+    list_push(&dir->failed_deletions, &removal->node);
+    if (!dir->failed) { /* An offline directory is left alone until the next start. */
+        env_timer_after(dir->env, &removal->timer, removal->retry_ms);
     }
 }
 
-static void remove_release(struct task *task)
+static void remove_finished(struct task *task)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
-    mem_free(t->path);
+    struct removal *removal = t->removal;
+    if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
+        if (task->dir->close.state == DIR_CLOSE_NONE) {
+            retry_removal(removal, task->text.text);
+            t->removal = NULL;
+        }
+        return;
+    }
+    if (removal->files.bytes > 0) {
+        record_removal(removal);
+    }
+    if (task->error == ERR_NONE && t->keeps_directory && !task->dir->failed) {
+        dir_remove_later(task->dir, removal->files.path, 0, CHECKPOINT_WAIT_MS);
+    }
 }
 
 static void removal_free(struct removal *removal)
@@ -130,21 +157,26 @@ static void removal_free(struct removal *removal)
     mem_free(removal);
 }
 
+static void remove_release(struct task *task)
+{
+    struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
+    if (t->removal != NULL) {
+        removal_free(t->removal);
+    }
+}
+
 static void removal_due(struct env_timer *timer)
 {
     static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
     struct removal *removal = CONTAINER_OF(timer, struct removal, timer);
     struct remove_task *task = task_new(sizeof *task, removal->dir, NULL, &task_ops);
-    task->path = removal->files.path;
-    task->segment = removal->segment;
-    task->bytes = removal->files.bytes;
+    task->removal = removal;
     /* While the checkpoints name a deleted partition, only its directory shows that it is not lost.
      */
     task->keeps_directory =
         !removal->segment && removal->dir->checkpoints.completed < removal->dir->checkpoints.purge;
-    removal->files.path = NULL;
+    list_remove(&removal->node);
     task_submit(&task->task, removal->dir->bulk_queue);
-    removal_free(removal);
 }
 
 /* Returns NULL if the log directory is closing. */
@@ -213,6 +245,7 @@ void dir_run_deletions_of(struct log_dir *dir, const char *const *paths, size_t 
 
 void dir_drop_deletions(struct log_dir *dir)
 {
+    list_splice(&dir->deletions, &dir->failed_deletions);
     while (!list_empty(&dir->deletions)) {
         removal_free(CONTAINER_OF(dir->deletions.next, struct removal, node));
     }

@@ -62,7 +62,8 @@ struct disk_account dir_account_of(struct log_dir *dir)
         account.volume = account.volume == 0 ? cursor : account.volume;
         account.live_bytes += other->account.live_bytes + other->account.future_bytes;
         account.overhead_bytes += other->account.overhead_bytes;
-        account.set_aside_bytes += aside->bytes - aside->reclaimable_bytes;
+        account.set_aside_bytes +=
+            aside->bytes - aside->reclaimable_bytes + other->space.unremovable_bytes;
         account.reclaimable_bytes += aside->reclaimable_bytes + other->space.deleted_bytes;
         account.promised_bytes += other->account.promised_bytes;
         account.reassigned_bytes += other->account.reassigned_bytes;

@@ -696,6 +696,7 @@ static struct log_dir *dir_new(struct env *env, const char *path, log_dir_opened
     list_init(&dir->files.waiting_logs);
     dir->files.limit = OPEN_FILES_DEFAULT;
     list_init(&dir->deletions);
+    list_init(&dir->failed_deletions);
     set_aside_init(dir);
     list_init(&dir->remnants);
     env_post_init(&dir->close.post, dir_close_step);

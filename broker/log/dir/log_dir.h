@@ -112,6 +112,7 @@ struct disk_space {
     int64_t total_bytes;
     int64_t deleted_bytes; /* the `bytes` of dir_remove_later() that free_bytes does not show yet */
     int64_t removed_bytes; /* the part of them that the next measurement will show */
+    int64_t unremovable_bytes; /* the `bytes` of log_dir.failed_deletions */
     int64_t sampled_ms;
     bool full;
     bool is_reclaiming; /* The disk is full, but appends wait while items are reclaimed. */
@@ -240,10 +241,11 @@ struct log_dir {
     size_t stored_count;
     size_t stored_capacity;
     struct list tasks;
-    struct missing_log *missing; /* a hash table (missing_logs.c) */
-    struct list remnants;        /* directories left by moves (move_remnants.c) */
-    int remnant_removals;        /* the jobs that are renaming one */
-    struct list deletions;       /* files waiting for file.delete.delay.ms */
+    struct missing_log *missing;  /* a hash table (missing_logs.c) */
+    struct list remnants;         /* directories left by moves (move_remnants.c) */
+    int remnant_removals;         /* the jobs that are renaming one */
+    struct list deletions;        /* files waiting for file.delete.delay.ms */
+    struct list failed_deletions; /* files waiting for another attempt */
     struct env_queue *checkpoint_queue;
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
 

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/dir/dir_account.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/fixture.h"
 
@@ -283,6 +284,29 @@ static void test_deletion_waits_for_the_sync(void **state)
     fixture_free(fx);
 }
 
+/* Simulator seed 68004099: the files stayed until the next start, and were counted as free. */
+static void test_failed_removal_is_counted_and_repeated(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(3);
+    fx->config.file_delete_delay_ms = 500;
+    assert_true(fixture_open(fx) && append_some(fx, 2) && fixture_wait_durable(fx));
+    int64_t bytes = log_bytes(fx->log);
+    sim_disk_fail(fx->node, 1U << SIM_UNLINK, "-delete/", 1, ERR_IO, true);
+    fx->completed = false;
+    log_delete(fx->log, on_deleted, fx);
+    fx->log = NULL;
+    assert_true(fixture_wait(fx) && fixture_run(fx, 100000));
+    assert_in_range(sim_disk_failed(fx->node), 2, 10);
+    assert_int_equal(dir_account_of(fx->dir).set_aside_bytes, bytes);
+    assert_int_equal(dir_account_of(fx->dir).reclaimable_bytes, 0);
+    sim_disk_heal(fx->node);
+    assert_true(fixture_run(fx, 70000));
+    assert_int_equal(dir_account_of(fx->dir).set_aside_bytes, 0);
+    sim_disk_walk(fx->node, "/data/logs", expect_no_delete_suffix, NULL);
+    fixture_free(fx);
+}
+
 /* The controller moves leadership away only once the directory is reported as failed. */
 static void test_open_failure_fails_the_directory(void **state)
 {
@@ -306,6 +330,7 @@ int main(void)
         cmocka_unit_test(test_close_and_delete_always_complete),
         cmocka_unit_test(test_delete_on_full_disk),
         cmocka_unit_test(test_deletion_waits_for_the_sync),
+        cmocka_unit_test(test_failed_removal_is_counted_and_repeated),
         cmocka_unit_test(test_open_failure_fails_the_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
