@@ -1,5 +1,7 @@
 #include "broker/os/log_repeats.h"
 
+#include "common/base/prelude.h"
+
 struct log_window {
     struct logger_context statement;
     enum logger_level level;
@@ -21,9 +23,20 @@ static void summarize(const struct log_repeats *repeats, const struct log_window
     repeats->summarize(repeats->ctx, &summary);
 }
 
+static void note_deadlines(struct log_repeats *repeats, const struct log_window *window)
+{
+    repeats->next_end_ms = MIN(repeats->next_end_ms, window->end_ms);
+    if (window->suppressed > 0) {
+        repeats->next_summary_ms = MIN(repeats->next_summary_ms, window->end_ms);
+    }
+}
+
 int64_t log_repeats_expire(struct log_repeats *repeats, int64_t now_ms)
 {
-    int64_t next_ms = INT64_MAX;
+    if (repeats->count > 0 && now_ms < repeats->next_end_ms) {
+        return repeats->next_summary_ms;
+    }
+    repeats->next_end_ms = repeats->next_summary_ms = INT64_MAX;
     for (size_t i = repeats->count; i-- > 0;) {
         struct log_window *window = &repeats->windows[i];
         if (window->end_ms <= now_ms) {
@@ -31,11 +44,11 @@ int64_t log_repeats_expire(struct log_repeats *repeats, int64_t now_ms)
                 summarize(repeats, window);
             }
             memmove(window, &repeats->windows[--repeats->count], sizeof *window);
-        } else if (window->suppressed > 0 && window->end_ms < next_ms) {
-            next_ms = window->end_ms;
+        } else {
+            note_deadlines(repeats, window);
         }
     }
-    return next_ms;
+    return repeats->next_summary_ms;
 }
 
 static struct log_window *window_of(struct log_repeats *repeats, const struct logger_record *record,
@@ -53,6 +66,7 @@ static struct log_window *window_of(struct log_repeats *repeats, const struct lo
         .level = record->level,
         .end_ms = now_ms + LOG_REPEATS_WINDOW_MS,
     };
+    note_deadlines(repeats, window);
     return window;
 }
 
@@ -67,7 +81,9 @@ bool log_repeats_admit(struct log_repeats *repeats, const struct logger_record *
     if (window->written >= (is_bulk ? LOG_REPEATS_BULK_MAX : LOG_REPEATS_OTHER_MAX) ||
         (is_identical && window->identical >= LOG_REPEATS_IDENTICAL_MAX)) {
         window->suppressed++;
-        snprintf(window->last_suppressed, sizeof window->last_suppressed, "%s", record->message);
+        note_deadlines(repeats, window);
+        /* A failover suppresses a message for each partition, and this is faster than snprintf. */
+        memccpy(window->last_suppressed, record->message, '\0', sizeof window->last_suppressed - 1);
         return false;
     }
     window->written++;

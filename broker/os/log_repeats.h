@@ -20,6 +20,8 @@ struct log_repeats {
     struct log_window *windows;
     size_t count;
     size_t capacity;
+    int64_t next_end_ms;     /* of any window */
+    int64_t next_summary_ms; /* the next end of a window with suppressed messages */
 };
 
 /* Returns true if `record` should be written at the monotonic time `now_ms`. */
