@@ -351,6 +351,7 @@ void tier_free(struct tier *tier)
     (void)tier_stop(tier, NULL, NULL);
     env_timer_cancel(tier->env, &tier->stop_timer);
     env_tasks_free(&tier->tasks);
+    tier_purge_free(tier);
     while (tier->by_key != NULL) {
         tiered_partition_free(tier->by_key);
     }

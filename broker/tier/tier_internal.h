@@ -193,6 +193,7 @@ struct tier {
     char backup_id[80];
     _Atomic int64_t default_target_ms; /* The image's, for jobs. */
     struct restore_sources restore_sources;
+    struct folder_search *folder_search;   /* Set while a purge searches the store. */
     _Atomic bool needs_plain_descriptions; /* See this field in `storage`. */
     bool has_older_broker; /* One of Apache Kafka or of release 0.10.0 is registered. */
     struct remote_metadata *metadata;
@@ -330,6 +331,10 @@ bool tier_is_backed_up(const struct tier *tier, const struct image_configs *conf
 bool tier_config_equals(const struct tier *tier, const char *name, const char *text, bool wanted);
 /* Returns true if the partition has no replica here, and this broker should delete its segments. */
 bool tier_owns_orphan(const struct tiered_partition *partition);
+
+/* topic_purge.c */
+/* Frees the search of a running purge, if any. No worker may still run its job. */
+void tier_purge_free(struct tier *tier);
 
 /* deletion.c */
 /* Updates partition->unfinished. A review that may delete segments calls it before it plans. */

@@ -2,6 +2,8 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/metadata/internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
@@ -267,6 +269,29 @@ static void the_store_is_awaited_and_searched(UNUSED void **state)
     assert_null(tiered_find_object(t, UUID_TEXT(&id), ""));
 }
 
+/* Seed 68005950: a broker that could not read the remote log metadata took a finished segment for
+ * leftover objects, and deleted them without DELETE_SEGMENT_STARTED. */
+static void objects_are_kept_until_the_metadata_is_read(UNUSED void **state)
+{
+    t = tiered_brokers_new(1, ONE_BROKER,
+                           (const char *const[]){"deleted.topic.retention.ms=3600000", NULL});
+    id = tiered_create_topic(t, "t");
+    brokers_run(t, 5000);
+    const char *key = arena_printf(&arena, "t-%s/0/unread.log", UUID_TEXT(&id));
+    sim_store_put(t->sim, key, SECRET, sizeof SECRET);
+    struct broker *broker = brokers_get(t, 1)->broker;
+    struct remote_metadata *metadata = broker->tier->metadata;
+    assert_true(metadata->topic_partitions > 0);
+    FOR_EACH(partition, metadata->partitions, metadata->topic_partitions) {
+        (*partition)->next_request_ms = env_now_ms(broker->env) + 20000;
+    }
+    delete_and_purge();
+    brokers_run(t, 15000);
+    assert_non_null(sim_store_peek(t->sim, key));
+    await_erasure();
+    assert_null(sim_store_peek(t->sim, key));
+}
+
 static void a_full_table_gives_up_only_finished_purges(UNUSED void **state)
 {
     start(ONE_BROKER);
@@ -320,6 +345,7 @@ int main(void)
         TEST(an_offline_directory_is_named),
         TEST(a_broker_of_other_software_is_named),
         TEST(the_store_is_awaited_and_searched),
+        TEST(objects_are_kept_until_the_metadata_is_read),
         TEST(a_full_table_gives_up_only_finished_purges),
         TEST(a_listing_of_several_slices_has_each_purge_once),
     };
