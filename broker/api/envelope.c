@@ -5,11 +5,13 @@
  * and is dispatched again. request_respond() wraps the response in an Envelope response.
  *
  * Failure modes: the Envelope itself fails if the embedded request is malformed or not forwardable.
- * It fails with NOT_CONTROLLER if this controller is inactive, which makes the broker retry. */
+ * It fails with NOT_CONTROLLER, which makes the broker retry, if this controller is inactive or has
+ * another metadata history than the broker. */
 #include <arpa/inet.h>
 
 #include "broker/api/handlers.h"
 #include "broker/memory/account.h"
+#include "broker/quorum/quorum.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/envelope.h"
 
@@ -17,6 +19,11 @@
 static enum kafka_error open_envelope(struct request *request, struct err_text *why)
 {
     const struct envelope_request *outer = request->body;
+    if (request->api->quorum != NULL &&
+        quorum_is_other_history(request->api->quorum, outer->history)) {
+        err_set(why, "the broker has another metadata history");
+        return KAFKA_NOT_CONTROLLER;
+    }
     struct wire_bytes address = outer->client_host_address;
     if (address.size != 4 && address.size != 16) {
         err_set(why, "the client address has %d bytes instead of 4 or 16", address.size);

@@ -329,6 +329,8 @@ static struct client_request build_request(struct pending_call *pending, int64_t
     }
     if (pending->envelope == NULL) {
         pending->envelope = envelope_wrap(outer->client, &pending->arena);
+        /* The leader's process may have been replaced since it last answered a Fetch. */
+        pending->envelope->history = quorum_history_field(pending->client->quorum, &pending->arena);
     }
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }

@@ -95,6 +95,13 @@ struct wire_bytes history_check_field(struct quorum *quorum, struct history_mark
     return encode_mark(quorum, own, false);
 }
 
+bool history_check_contradicts(const struct quorum *quorum, struct history_mark own,
+                               struct wire_bytes field)
+{
+    struct quorum_history_mark theirs = decode_mark(field);
+    return is_contradicted(quorum, own, &theirs);
+}
+
 static void put_mark(struct quorum *quorum, struct history_mark own, struct api_call *call,
                      const struct marked_api *api, bool is_refusal)
 {

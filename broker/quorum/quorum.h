@@ -319,6 +319,10 @@ int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
 bool quorum_refuses_peers(const struct quorum *quorum);
 /* Returns true if this node has recently rejected a request from another metadata history. */
 bool quorum_rejects_requests(const struct quorum *quorum);
+/* Returns the value for an Envelope's `history` field, allocated from `arena`. */
+struct wire_bytes quorum_history_field(struct quorum *quorum, struct arena *arena);
+/* Returns true if such a field comes from another metadata history. A null field does not. */
+bool quorum_is_other_history(const struct quorum *quorum, struct wire_bytes history);
 /* Returns true while the node holds partitions but has no metadata record. */
 bool quorum_lacks_metadata(const struct quorum *quorum);
 /* Returns the CRC of the epoch's first batch, which tells two uses of one epoch apart

@@ -151,6 +151,21 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     quorum_poll(quorum);
 }
 
+struct wire_bytes quorum_history_field(struct quorum *quorum, struct arena *arena)
+{
+    if (!is_open(quorum)) {
+        return (struct wire_bytes){NULL, -1};
+    }
+    struct wire_bytes field = history_check_field(quorum, quorum_committed_mark(quorum));
+    return (struct wire_bytes){arena_dup(arena, field.data, (size_t)field.size), field.size};
+}
+
+bool quorum_is_other_history(const struct quorum *quorum, struct wire_bytes history)
+{
+    return is_open(quorum) &&
+           history_check_contradicts(quorum, quorum_committed_mark(quorum), history);
+}
+
 void quorum_cancel(struct quorum *quorum, struct api_call *call)
 {
     struct quorum_pending *pending = call->waiting;

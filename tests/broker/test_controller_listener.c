@@ -94,6 +94,32 @@ static void test_envelope_is_executed(void **state)
     one_broker_free(b);
 }
 
+/* Seed 68005968: a controller that had started without its disk told a client, through a broker
+ * that had not noticed yet, that a topic does not exist. */
+static void test_envelope_from_another_history(void **state)
+{
+    (void)state;
+    LOCAL_ARENA(arena);
+    struct one_broker *b = one_broker_new(21, two_listeners);
+    struct one_broker *other = one_broker_new(22, two_listeners);
+    struct raw_conn *c = raw_conn_new_at(b, 9093);
+    struct envelope envelope;
+    build_envelope(&envelope, WIRE_CREATE_TOPICS, 7, new_create_request(&arena, "new"));
+
+    envelope.request.history = quorum_history_field(other->broker->quorum, &arena);
+    struct envelope_response *out = raw_conn_call(c, WIRE_ENVELOPE, 0, &envelope.request, &arena);
+    assert_int_equal(out->error_code, KAFKA_NOT_CONTROLLER);
+    assert_null(image_topic_by_name(b->broker->image, "new"));
+
+    envelope.request.history = quorum_history_field(b->broker->quorum, &arena);
+    out = raw_conn_call(c, WIRE_ENVELOPE, 0, &envelope.request, &arena);
+    assert_int_equal(out->error_code, KAFKA_NONE);
+    wire_out_free(&envelope.out);
+    raw_conn_free(c);
+    one_broker_free(other);
+    one_broker_free(b);
+}
+
 /* The controller accepts an Envelope for every API that brokers forward. */
 static void test_all_forwarded_apis_are_accepted(void **state)
 {
@@ -300,6 +326,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_envelope_is_executed),
+        cmocka_unit_test(test_envelope_from_another_history),
         cmocka_unit_test(test_all_forwarded_apis_are_accepted),
         cmocka_unit_test(test_describe_quorum),
         cmocka_unit_test(test_invalid_envelopes),
