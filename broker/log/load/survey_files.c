@@ -149,12 +149,19 @@ static size_t count_synced_segments(const struct log_facts *facts)
 }
 
 /* A crash can undo an advance of the log start offset after the leader epochs below it have been
- * removed. A tiered log needs the epochs of all its records, so it takes them from the batches. */
+ * removed. They are then taken from the batches. A tiered log needs those of all its records. Any
+ * other log may be backed up, for which each segment needs one. Its first epoch alone proves
+ * nothing, because in a copy of a compacted log it begins at the first remaining batch. */
 static bool lacks_first_epochs(const struct log_facts *facts)
 {
+    const struct offset_list *bases = &facts->files.segments;
     int64_t first = facts->epoch_file.epochs.entries[0].start_offset;
-    return facts->traits.is_tiered && facts->files.segments.count > 0 &&
-           first > facts->files.segments.items[0] && first > facts->checkpoints.start_offset;
+    if (facts->traits.is_tiered) {
+        return bases->count > 0 && first > MAX(bases->items[0], facts->checkpoints.start_offset);
+    }
+    size_t next = BISECT(i, bases->count, bases->items[i] <= facts->checkpoints.start_offset);
+    next = MAX(next, 1);
+    return next < bases->count && first >= bases->items[next];
 }
 
 size_t survey_first_recovered(const struct survey *survey, const struct log_facts *facts)

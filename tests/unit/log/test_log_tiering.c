@@ -690,6 +690,28 @@ static void test_crash_while_the_log_start_advances(void **state)
     crash_everywhere(&(struct scenario){open_checkpointed, advance_start, check_advance});
 }
 
+static struct log_fixture *open_untiered(void)
+{
+    struct log_fixture *fx = open_filled(next_seed++);
+    fx->config.tiered = false;
+    reopen(fx);
+    return fx;
+}
+
+static void check_last_epochs(struct log_fixture *fx, bool completed UNUSED)
+{
+    for (int i = (int)(log_start(fx->log) / SEGMENT_OFFSETS); i < SEGMENTS; i++) {
+        assert_int_equal(log_epoch_at(fx->log, base_of(i + 1) - 1), i + 1);
+    }
+}
+
+/* Seed 68006546: a backup stopped for good at a segment without a leader epoch. */
+static void test_crash_while_an_untiered_log_start_advances(void **state)
+{
+    (void)state;
+    crash_everywhere(&(struct scenario){open_untiered, advance_start, check_last_epochs});
+}
+
 static struct log_remote_state saved_state;
 
 /* The follower has only segments 1 and 2. The state is that after segment 3. */
@@ -842,6 +864,7 @@ int main(void)
         cmocka_unit_test(test_lost_first_segment_is_noticed),
         cmocka_unit_test(test_crash_during_local_retention),
         cmocka_unit_test(test_crash_while_the_log_start_advances),
+        cmocka_unit_test(test_crash_while_an_untiered_log_start_advances),
         cmocka_unit_test(test_crash_during_restart_from_remote),
         cmocka_unit_test(test_crash_during_full_truncation),
         cmocka_unit_test(test_retention_replays_only_complete_segments),
