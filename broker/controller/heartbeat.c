@@ -7,6 +7,7 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
 #include "broker/controller/deleted_topics.h"
+#include "broker/controller/healing/healing.h"
 #include "broker/controller/topic_purges.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"
@@ -343,6 +344,7 @@ static void enter_state(struct controller *controller, const struct image_broker
         .kind = FAILOVER_ELECT, .broker_id = broker->id, .event = "is unfenced"};
     if (state == UNFENCED) {
         add_fencing(records, broker, UNFENCE);
+        healing_on_unfence(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
         request.kind = FAILOVER_SHUTDOWN;
         request.event = "began controlled shutdown";

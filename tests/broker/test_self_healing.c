@@ -2,6 +2,7 @@
  * partition has 50 kB, which take five seconds to move. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/healing/healing.h"
+#include "broker/controller/healing/healing_internal.h"
 #include "broker/history/node_history.h"
 #include "broker/history/summary.h"
 #include "broker/log/dir/dir_account.h"
@@ -398,6 +399,35 @@ static void test_cancels_when_the_broker_returns(void **state)
     kill_broker(2);
     expect_no_move_for(DELAY_MS - 1000);
     AWAIT(replicas_on(3) > 0);
+}
+
+static void skip_step(struct env_timer *timer UNUSED)
+{
+}
+
+/* Seed 68006360: the broker failed again 25 ms after its return, before the next step. */
+static void test_a_return_between_two_steps_restarts_the_delay(void **state UNUSED)
+{
+    for (int fails_over = 0; fails_over < 2; fails_over++) {
+        start("aaa", "12", "");
+        kill_broker(2);
+        run(DELAY_MS - 6000);
+        struct healing *healing = node(0)->broker->controller->healing;
+        void (*run_step)(struct env_timer *) = healing->timer.fire;
+        healing->timer.fire = skip_step;
+        restart(2);
+        kill_broker(2);
+        healing->timer.fire = run_step;
+        healing_on_commit(healing->controller);
+        if (fails_over) {
+            restart(0);
+        }
+        expect_no_move_for(DELAY_MS - 2000);
+        await_empty(2);
+        if (!fails_over) {
+            stop(NULL);
+        }
+    }
 }
 
 static void test_a_replaced_disk_needs_no_move(void **state)
@@ -1247,6 +1277,7 @@ int main(void)
         cmocka_unit_test_teardown(test_rebuilds_the_fewest_copies_first, stop),
         cmocka_unit_test_teardown(test_absence_survives_a_failover_but_excludes_an_outage, stop),
         cmocka_unit_test_teardown(test_cancels_when_the_broker_returns, stop),
+        cmocka_unit_test_teardown(test_a_return_between_two_steps_restarts_the_delay, stop),
         cmocka_unit_test_teardown(test_a_replaced_disk_needs_no_move, stop),
         cmocka_unit_test_teardown(test_rebuilds_only_the_failed_directory, stop),
         cmocka_unit_test_teardown(test_rebuilds_an_unregistered_broker, stop),

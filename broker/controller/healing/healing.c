@@ -130,6 +130,21 @@ void healing_on_commit(struct controller *controller)
     }
 }
 
+void healing_on_unfence(struct controller *controller, int32_t broker_id,
+                        struct record_list *records)
+{
+    struct goal_id id = {HEALING_REBUILD, broker_id};
+    struct goal_row row;
+    if (controller->healing == NULL) {
+        return;
+    }
+    healing_broker_of(controller->healing, broker_id)->absence = CAUSE_NONE;
+    if (row_read_goal(controller->image, id, &row)) {
+        row.absent_ms = MIN(row.absent_ms, 1); /* 0 would mean that it has never been absent. */
+        row_write_goal(controller->image, id, &row, records);
+    }
+}
+
 bool healing_read_metrics(const struct controller *controller, struct healing_metrics *out)
 {
     const struct healing *healing = controller->healing;

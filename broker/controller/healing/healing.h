@@ -17,6 +17,10 @@ void healing_start(struct controller *controller);
 void healing_stop(struct controller *controller);
 /* Brings the next step forward, so that a move starts as soon as another completes. */
 void healing_on_commit(struct controller *controller);
+/* Restarts the delay of a rebuild, even if no step runs before the broker fails again. May add a
+ * record to `records`, the batch that unfences the broker. */
+void healing_on_unfence(struct controller *controller, int32_t broker_id,
+                        struct record_list *records);
 
 /* The totals are those since this controller became active. */
 struct healing_metrics {
