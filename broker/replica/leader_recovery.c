@@ -20,8 +20,9 @@
  * - The source is damaged. The leader waits until the range is repaired or skipped, because the
  *   source would otherwise have to truncate the intact records after it.
  * - The logs have diverged. See should_copy_from().
- * - An unclean election accepts the loss of records, so its leader asks no other broker. Like
- *   the last known leader, it then asks the object store (restore.c). */
+ * - An unclean election accepts the loss of records, so its leader waits for no stopped broker.
+ *   Like the last known leader, it asks the object store (restore.c). That takes time, in which a
+ *   replica may return, so it then asks those that are running. */
 #include "broker/replica/leader_recovery.h"
 
 #include "broker/env/history_event.h"
@@ -44,6 +45,18 @@ static const struct image_partition *partition_of(const struct replica *replica)
 static int64_t timeout_ms(const struct replica *replica)
 {
     return replica->manager->config.replication.leader_recovery_timeout_ms;
+}
+
+static bool was_elected_uncleanly(const struct replica *replica)
+{
+    const struct image_partition *partition = partition_of(replica);
+    return partition->recovery == IMAGE_RECOVERING &&
+           partition->clean_since_epoch == partition->leader_epoch;
+}
+
+static bool accepts_loss(const struct replica *replica)
+{
+    return replica->settings->unclean_election || was_elected_uncleanly(replica);
 }
 
 static bool is_unfenced(const struct replica *replica, int32_t id)
@@ -151,13 +164,13 @@ static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *s
 static bool lacks_committed_records(const struct leader_recovery *recovery)
 {
     const struct replica *replica = recovery->replica;
-    return log_end(replica->log) < recovery->committed_end && !replica->settings->unclean_election;
+    return log_end(replica->log) < recovery->committed_end && !accepts_loss(replica);
 }
 
 static bool awaits_repair(const struct leader_recovery *recovery)
 {
     const struct replica *replica = recovery->replica;
-    return log_end(replica->log) < recovery->damage_end && !replica->settings->unclean_election;
+    return log_end(replica->log) < recovery->damage_end && !accepts_loss(replica);
 }
 
 /* Ends the copy once it is complete or has stalled. The replicas that are still ahead are then
@@ -212,7 +225,7 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
 {
     const struct replica *replica = recovery->replica;
     bool unfenced = is_unfenced(replica, peer->id);
-    if (!is_unanswered(replica, peer) || (replica->settings->unclean_election && !unfenced)) {
+    if (!is_unanswered(replica, peer) || (accepts_loss(replica) && !unfenced)) {
         return false;
     }
     if (peer->state == PEER_OPENING && unfenced &&
@@ -236,7 +249,7 @@ static const struct recovery_peer *find_unanswered(const struct leader_recovery 
 static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_id)
 {
     return log_end(replica->log) == 0 && partition_of(replica)->recovery == IMAGE_RECOVERING &&
-           !replica->settings->unclean_election && !is_unfenced(replica, peer_id);
+           !accepts_loss(replica) && !is_unfenced(replica, peer_id);
 }
 
 bool replica_awaits_stopped_broker(const struct replica *replica)
@@ -351,7 +364,7 @@ static void check_waiting(struct leader_recovery *recovery, int64_t now)
         report_delay(recovery, awaited->id, now);
     } else if (source != NULL) {
         begin_copy(recovery, source, now);
-    } else if (unanswered == NULL) {
+    } else if (unanswered == NULL || was_elected_uncleanly(replica)) {
         finish(replica);
     } else if (lacks_committed_records(recovery)) {
         report_delay(recovery, unanswered->id, now);
@@ -445,13 +458,21 @@ bool leader_recovery_on_elected(struct replica *replica)
         timeout_ms(replica) == 0) {
         return false;
     }
-    const struct image_partition *partition = partition_of(replica);
-    if (partition->recovery == IMAGE_RECOVERING &&
-        partition->clean_since_epoch == partition->leader_epoch) {
+    if (was_elected_uncleanly(replica)) {
         replica->log_confirmed = true;
         return false;
     }
     return true;
+}
+
+bool leader_recovery_follows_load(const struct replica *replica)
+{
+    int32_t own_id = replica->manager->config.broker_id;
+    return replica->recovery != NULL ||
+           (replica->store_recovery == STORE_RECOVERY_STARTED && timeout_ms(replica) > 0 &&
+            was_elected_uncleanly(replica) &&
+            ARRAY_ANY(id, replica->replica_ids, replica->replica_count,
+                      *id != own_id && is_unfenced(replica, *id)));
 }
 
 void leader_recovery_start(struct replica *replica)

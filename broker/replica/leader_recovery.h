@@ -43,6 +43,8 @@ struct leader_recovery {
 /* Returns true if a replica that the metadata names as leader needs a recovery. An unclean election
  * confirms the log instead. */
 bool leader_recovery_on_elected(struct replica *replica);
+/* Returns true if a leader that has finished with the object store must ask the other replicas. */
+bool leader_recovery_follows_load(const struct replica *replica);
 /* Creates the recovery, which calls replica_begin_leading later. */
 void leader_recovery_start(struct replica *replica);
 /* Frees the replica's recovery, if it has one. */

@@ -16,7 +16,7 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
     replica_clamp_high_watermark(replica);
     replica_mark_changed(replica);
     leader_recovery_on_log_loaded(replica);
-    if (is_complete && replica->recovery != NULL) {
+    if (is_complete && leader_recovery_follows_load(replica)) {
         replica_change_role(replica, ROLE_COMPARE);
     } else if (is_complete) {
         replica_begin_leading(replica);

@@ -367,6 +367,22 @@ static void a_load_survives_a_failing_store_and_a_crash(void **state UNUSED)
     assert_int_equal(brokers_read(t, 2, "t", 0), STORED);
 }
 
+/* Seed 68006920: the replica that returned had to give up records that the store lacked. */
+static void a_replica_that_returns_during_the_load_is_copied(void **state UNUSED)
+{
+    fall_behind();
+    tiered_set_outage(t, true);
+    brokers_produce(t, "t", 3);
+    elect(2, LATE_FAILURE);
+    brokers_start(t, 1);
+    brokers_run(t, TIMEOUT_MS);
+    assert_int_equal(log_end(log_of(2)), 10);
+    tiered_set_outage(t, false);
+    brokers_run(t, 4 * TIMEOUT_MS);
+    assert_int_equal(brokers_read(t, 2, "t", 0), STORED + 3);
+    brokers_await_isr(t, 1, "t", 2);
+}
+
 static void an_operator_can_give_up_a_load(void **state UNUSED)
 {
     fall_behind();
@@ -555,6 +571,7 @@ int main(void)
         TEST(an_outdated_copy_repairs_nothing),
         TEST(the_wait_is_bounded_and_a_diverged_tail_is_set_aside),
         TEST(a_load_survives_a_failing_store_and_a_crash),
+        TEST(a_replica_that_returns_during_the_load_is_copied),
         TEST(an_operator_can_give_up_a_load),
         TEST(a_load_ends_at_the_first_needed_object_that_is_missing),
         TEST(a_lost_commit_marker_is_replaced),
