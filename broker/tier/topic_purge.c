@@ -74,7 +74,7 @@ static bool note_segments(struct tier *tier, struct purge_pass *pass, const stru
         return false;
     }
     const char *failure = partition != NULL ? partition->delete_backoff.message : NULL;
-    failure = failure != NULL ? failure : tier_status(tier).store.message;
+    failure = failure != NULL ? failure : tier->check.backoff.message;
     PURGE_PASS_NOTE(pass, "remote segments of topic id %s are not deleted yet%s%s",
                     UUID_TEXT(&log->topic_id), failure != NULL ? ": " : "",
                     failure != NULL ? failure : "");
