@@ -11,6 +11,7 @@
 #include "broker/rpc/node_tokens.h"
 #include "broker/security/jwt.h"
 #include "broker/security/sasl_server.h"
+#include "broker/security/tls_settings.h"
 #include "common/client/client_tls.h"
 #include "common/net/tls.h"
 #include "common/secrets/secrets.h"
@@ -86,6 +87,17 @@ struct broker_settings *configuration_load(struct os *os, const struct options *
 {
     struct config_report report = {0};
     return finish_load(read_sources(os, options, &report), &report, false, logger);
+}
+
+bool configuration_is_complete(struct os *os, const struct options *options)
+{
+    struct options for_start = *options;
+    struct config_report report = {0};
+    for_start.format = false;
+    broker_settings_free(read_sources(os, &for_start, &report));
+    bool is_complete = report.totals[CONFIG_ERROR] == 0;
+    config_report_free(&report);
+    return is_complete;
 }
 
 void configuration_apply_logging(const struct broker_settings *settings,
@@ -174,12 +186,42 @@ static bool check_key_set(struct os *os, const struct broker_settings *settings,
     return is_valid;
 }
 
+/* Other nodes would refuse a certificate for another host. Clients may skip that check. */
+static void check_certificate_names(struct os *os, const struct broker_settings *settings,
+                                    const struct endpoint_list *advertised,
+                                    struct config_report *report)
+{
+    bool has_peers = settings->bootstrap_servers.count > 0 || settings->voters.count > 1 ||
+                     !(settings->roles & BROKER_ROLE_CONTROLLER);
+    FOR_EACH_ITEM(endpoint, *advertised) {
+        LOCAL_ARENA(arena);
+        struct channel_config listener =
+            channel_config_of(settings, endpoint->name, endpoint->protocol);
+        struct env_tls_config config;
+        struct net_tls *tls = NULL;
+        struct err_text why;
+        if (security_protocol_uses_tls(endpoint->protocol) &&
+            tls_settings_read(&listener, &arena, &config, NULL) == ERR_NONE &&
+            config.tls.verify_host_name && tls_config_has_store(&config.tls.keystore) &&
+            net_tls_open(&config.tls, read_file, os_fs(os), &tls, &why) == ERR_NONE &&
+            !net_tls_names_host(tls, endpoint->host, &why)) {
+            config_report_add(report,
+                              has_peers && config.connects_nodes ? CONFIG_ERROR : CONFIG_WARNING,
+                              "listener %s: %s", endpoint->name, why.text);
+        }
+        net_tls_free(tls);
+    }
+}
+
 static void check_files(struct os *os, const struct broker_settings *settings,
                         struct config_report *report)
 {
     struct err_text text = {""};
     if (listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    } else {
+        check_certificate_names(os, settings, &settings->advertised, report);
+        check_certificate_names(os, settings, &settings->advertised_controllers, report);
     }
     if (sasl_check_keytabs(settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);

@@ -14,6 +14,9 @@ struct broker_settings *configuration_load(struct os *os, const struct options *
  * is misspelt. */
 struct broker_settings *configuration_load_initial(struct os *os, const struct options *options,
                                                    struct logger *logger);
+/* Returns true if a node could start with the settings, which `format` does not require. Logs
+ * nothing. */
+bool configuration_is_complete(struct os *os, const struct options *options);
 /* Applies logger.level and logger.format. --verbose overrides the level. */
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);

@@ -146,6 +146,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
                                            .ignores_formatted = options->ignore_formatted ||
                                                                 options->keep_partitions,
                                            .keeps_partitions = options->keep_partitions};
+    format.surveys_controllers = options->format && configuration_is_complete(os, options);
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     struct monitoring *monitoring = NULL;
     struct err_text text = {""};
@@ -161,7 +162,9 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
                                      : broker_start(os_env(os), settings, &callbacks);
-    program.service = service_new(os, program.broker);
+    program.service = service_new(
+        os, program.broker,
+        !options->format && settings_bool(settings->values, "service.await.in.sync.enable"));
     os_on_signal(os, on_signal, &program);
     os_block_sighup(false);
     int code = os_run(os);
@@ -267,6 +270,18 @@ static int inspect(struct os *os, const struct options *options)
     return (int)status;
 }
 
+static int run_command(struct os *os, struct logger *logger, const struct options *options)
+{
+    if (options->is_setup && !options->help) {
+        struct setup_options setup = options->setup;
+        setup.source = options->paths[0];
+        os_block_sighup(false);
+        return (int)setup_run(os_fs(os), &setup);
+    }
+    bool inspects = (options->dump_log || options->verify) && !options->help;
+    return inspects ? inspect(os, options) : with_settings(os, logger, options);
+}
+
 /* Replaces each @FILE argument of --add-scram with the file's contents. */
 static enum err read_scram_files(struct options *options, struct err_text *text)
 {
@@ -343,8 +358,7 @@ int main(int argc, char **argv)
     }
     uint64_t first_half = env_random(os_env(os));
     hash_set_key(first_half, env_random(os_env(os)));
-    bool inspects = (options.dump_log || options.verify) && !options.help;
-    int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);
+    int code = run_command(os, &logger, &options);
     if (os_is_resolving(os)) { /* A dead name server would delay the exit for many seconds. */
         fflush(stdout);
         log_output_close();

@@ -84,6 +84,16 @@ static const struct option_row format_options[] = {
     {0},
 };
 
+static const struct option_row setup_options[] = {
+    {"--prefix", "PATH", STORE(setup.prefix),
+     .help = "only prepare PATH/broker.ini and the data, without root or systemd"},
+    {"--new-disk", "DIR[,...]", STORE(setup.new_disks),
+     .help = "format these empty log directories, although the node has had data in them"},
+    {"--no-host-check", NULL, STORE(setup.skips_host_check),
+     .help = "do not check this host's name, ports and limits"},
+    {0},
+};
+
 static const struct option_row recovery_options[] = {
     {"--lost", "IDS", STORE(recovery.lost), .help = "the nodes whose disks are gone, such as 2,3"},
     {"--survivors", "DIR", STORE(recovery.survivors),
@@ -137,6 +147,10 @@ static const struct command_row {
 } commands[] = {
     {"", "barnabasd [--config FILE] [OPTION]...",
      "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
+    {"setup", "barnabasd setup [OPTION]... DIR/HOST",
+     "install, format and start the node that `barnabas cluster init` has prepared for this host; "
+     "repeat it to apply new certificates",
+     setup_options, "0123", offsetof(struct options, is_setup), "node directory"},
     {"format", "barnabasd format [--config FILE] [OPTION]...",
      "format empty log directories and exit (a first start also formats them)", format_options,
      "0123", offsetof(struct options, format), NULL},
@@ -348,6 +362,9 @@ static enum err check_command(const struct parser *p, const struct options *opti
     if (command->operand != NULL && options->path_count == 0 && options->dump_files == NULL) {
         return ERR_FAIL(text, ERR_INVALID, "%s requires at least one %s", command->name,
                         command->operand);
+    }
+    if (options->is_setup && options->path_count > 1) {
+        return ERR_FAIL(text, ERR_INVALID, "setup takes only the directory of this host's node");
     }
     if (options->recovery.execute && options->recovery.backup == NULL) {
         return ERR_FAIL(text, ERR_INVALID, "--execute requires --backup DIR");

@@ -5,6 +5,7 @@
 #include "broker/inspect/inspect.h"
 #include "broker/server/broker.h"
 #include "broker/server/quorum_recovery.h"
+#include "broker/setup/setup.h"
 
 enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64, OPTIONS_FEATURES_MAX = 16 };
 
@@ -16,10 +17,12 @@ struct options {
     struct dump_log_options dump;
     const char *dump_files; /* The argument of --files, or NULL. */
     bool verify;
-    char **paths; /* The files of dump-log, or the directories of verify. */
+    char **paths; /* The files of dump-log, or the directories of verify or setup. */
     int path_count;
     bool recover_quorum;
     struct quorum_recovery_options recovery;
+    bool is_setup;
+    struct setup_options setup; /* Its `source` is paths[0]. */
     bool format;
     enum broker_format_voters format_voters;
     const char *initial_controllers; /* Set only for BROKER_FORMAT_INITIAL. */

@@ -2,17 +2,30 @@
 
 #include "broker/os/os.h"
 #include "broker/os/log_output.h"
+#include "broker/server/readiness.h"
 #include "broker/server/status.h"
 
 enum { STATUS_INTERVAL_MS = 1000, PROGRESS_LOG_INTERVAL_MS = 5000, STALL_LOG_INTERVAL_MS = 60000 };
+/* The controllers that run have elected a leader after this time, if they can. */
+enum { COLD_START_MS = 10000 };
 
 /* After each step of progress, the next one may take two minutes. */
 #define EXTEND_TIMEOUT "EXTEND_TIMEOUT_USEC=120000000\n"
 
+enum service_state {
+    SERVICE_STARTING,
+    SERVICE_CATCHING_UP, /* The node serves clients, but READY=1 waits for its replicas. */
+    SERVICE_READY,       /* READY=1 has been sent. */
+    SERVICE_STOPPING
+};
+
 struct service {
     struct os *os;
-    const struct broker *broker;
-    bool is_ready; /* READY=1 has been sent, and STOPPING=1 has not. */
+    struct broker *broker;
+    enum service_state state;
+    bool awaits_sync;      /* service.await.in.sync.enable */
+    int32_t lagging_count; /* of replicas, in SERVICE_CATCHING_UP */
+    int64_t cold_since_ms; /* when readiness_awaits_stopped_controllers() was last false */
     const char *reload_problem;
     struct env_timer status_timer;
     struct broker_status sent;
@@ -26,6 +39,12 @@ struct service {
 static struct broker_status current_status(const struct service *service)
 {
     struct broker_status status = broker_status(service->broker);
+    if (service->state == SERVICE_CATCHING_UP && service->lagging_count > 0) {
+        size_t used = strlen(status.text);
+        snprintf(status.text + used, sizeof status.text - used,
+                 "; waiting for %d replica(s) to be in sync", service->lagging_count);
+        status.in_progress = true;
+    }
     if (log_output_is_dropping()) {
         size_t used = strlen(status.text);
         snprintf(status.text + used, sizeof status.text - used,
@@ -65,13 +84,40 @@ static void refresh_host(void *os, const char *host)
     os_refresh_host(os, host);
 }
 
+static void report_ready(struct service *service)
+{
+    service->state = SERVICE_READY;
+    send_status(service, "READY=1\n");
+}
+
+static void review_readiness(struct service *service)
+{
+    struct env *env = os_env(service->os);
+    if (service->state == SERVICE_CATCHING_UP) {
+        struct broker_status status = broker_status(service->broker);
+        service->lagging_count = readiness_count_lagging_replicas(service->broker);
+        if (status.is_ready && !status.in_progress && service->lagging_count == 0) {
+            report_ready(service);
+        }
+    } else if (service->state != SERVICE_STARTING || !service->awaits_sync ||
+               !readiness_awaits_stopped_controllers(service->broker)) {
+        service->cold_since_ms = env_now_ms(env);
+    } else if (env_now_ms(env) - service->cold_since_ms >= COLD_START_MS) {
+        env_info(env, "too few controllers are running for a quorum; the service counts as "
+                      "started, so that the other nodes can be started");
+        report_ready(service);
+    }
+}
+
 static void on_status_due(struct env_timer *timer)
 {
     struct service *service = CONTAINER_OF(timer, struct service, status_timer);
+    review_readiness(service);
     struct broker_status status = current_status(service);
-    if (strcmp(status.text, service->sent.text) != 0) {
+    /* systemd must not kill a node that serves clients, however long its replicas take. */
+    if (strcmp(status.text, service->sent.text) != 0 || service->state == SERVICE_CATCHING_UP) {
         /* While the unit is active, an extension would postpone the watchdog. */
-        send_status(service, service->is_ready ? "" : EXTEND_TIMEOUT);
+        send_status(service, service->state == SERVICE_READY ? "" : EXTEND_TIMEOUT);
     }
     log_progress(service, &status);
     /* A follower may first need the address of another replica when the name server is down. */
@@ -86,12 +132,12 @@ static void on_watchdog_due(struct env_timer *timer)
     env_timer_after(os_env(service->os), timer, service->watchdog_timeout_ms / 4 + 1);
 }
 
-struct service *service_new(struct os *os, const struct broker *broker)
+struct service *service_new(struct os *os, struct broker *broker, bool awaits_sync)
 {
-    struct service *service =
-        MEM_NEW(struct service, .os = os, .broker = broker, .status_timer.fire = on_status_due,
-                .logged_ms = env_now_ms(os_env(os)), .watchdog_timer.fire = on_watchdog_due,
-                .watchdog_timeout_ms = os_watchdog_timeout_ms());
+    struct service *service = MEM_NEW(
+        struct service, .os = os, .broker = broker, .awaits_sync = awaits_sync,
+        .status_timer.fire = on_status_due, .logged_ms = env_now_ms(os_env(os)),
+        .watchdog_timer.fire = on_watchdog_due, .watchdog_timeout_ms = os_watchdog_timeout_ms());
     on_status_due(&service->status_timer);
     if (service->watchdog_timeout_ms > 0) {
         on_watchdog_due(&service->watchdog_timer);
@@ -113,13 +159,17 @@ void service_free(struct service *service)
 
 void service_notify_ready(struct service *service)
 {
-    service->is_ready = true;
-    send_status(service, "READY=1\n");
+    if (service->awaits_sync && service->state == SERVICE_STARTING) {
+        service->state = SERVICE_CATCHING_UP;
+        review_readiness(service);
+    } else {
+        report_ready(service);
+    }
 }
 
 void service_notify_reloading(struct service *service)
 {
-    if (service->is_ready) {
+    if (service->state == SERVICE_READY) {
         os_notify_reloading(service->os);
     }
 }
@@ -127,12 +177,12 @@ void service_notify_reloading(struct service *service)
 void service_notify_reloaded(struct service *service, const char *problem)
 {
     service->reload_problem = problem;
-    send_status(service, service->is_ready ? "READY=1\n" : "");
+    send_status(service, service->state == SERVICE_READY ? "READY=1\n" : "");
 }
 
 void service_notify_stopping(struct service *service)
 {
-    service->is_ready = false;
+    service->state = SERVICE_STOPPING;
     service->reload_problem = NULL;
     send_status(service, "STOPPING=1\n");
 }

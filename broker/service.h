@@ -8,14 +8,18 @@
  * event loop feeds the watchdog, so systemd restarts a node whose loop is blocked. */
 #pragma once
 
+#include <stdbool.h>
+
 struct broker;
 struct os;
 struct service;
 
-/* Begins reporting. `os` and `broker` must outlive the result, which the caller frees. */
-struct service *service_new(struct os *os, const struct broker *broker);
+/* Begins reporting. `os` and `broker` must outlive the result, which the caller frees. With
+ * `awaits_sync`, READY=1 is sent as broker/server/readiness.h describes. */
+struct service *service_new(struct os *os, struct broker *broker, bool awaits_sync);
 void service_free(struct service *service);
 
+/* Call this when the node starts serving clients. */
 void service_notify_ready(struct service *service);
 void service_notify_reloading(struct service *service);
 /* Ends a reload. `problem` is NULL, or a static string that the status shows until the next one. */

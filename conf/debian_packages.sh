@@ -6,7 +6,7 @@ PACKAGES_BUILD='gcc libc6-dev cmake ninja-build pkg-config python3 libuv1-dev li
 # Shared libraries that the two programs need at run time, by their names in Debian 12.
 PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1 libisal2 libjansson4 libsystemd0 libssl3 libsodium23 libpcre2-8-0
     libxxhash0 libjq1 libjose0 ca-certificates libcurl4 libexpat1 libyaml-0-2 libarchive13 libmicrohttpd12 libprotobuf-c1 libgssapi-krb5-2 libkrb5-3'
-PACKAGES_DEMO='kcat iproute2 openssl'
+PACKAGES_DEMO='kcat iproute2'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount

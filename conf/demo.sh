@@ -39,14 +39,21 @@ die() {
 quietly() { "$@" >"$WORK/setup.log" 2>&1 || die "Cannot set up the demo: $(cat "$WORK/setup.log")"; }
 
 is_secure() { [ "$PROTOCOL" = SASL_SSL ]; }
-client_port() { printf '%s' $(($1 == SPARE ? PORT + 6 : PORT + $1 - 1)); }
+# The nodes of the secure demo share their ports, and each has an address of its own.
+client_address() {
+    if is_secure; then
+        printf '127.0.0.%s:%s' "$1" "$PORT"
+    else
+        printf '127.0.0.1:%s' $(($1 == SPARE ? PORT + 6 : PORT + $1 - 1))
+    fi
+}
 controller_port() { printf '%s' $((PORT + $1 + 2)); }
 metrics_port() { printf '%s' $((PORT - 9092 + 9403 + $1)); }
 
 # Prints the bootstrap servers. The list has every broker, because the user may kill any of them.
 addresses() {
     local n list=
-    for n in $BROKERS; do list="$list,127.0.0.1:$(client_port "$n")"; done
+    for n in $BROKERS; do list="$list,$(client_address "$n")"; done
     printf '%s' "${list#,}"
 }
 
@@ -68,13 +75,17 @@ broker_pid() {
 
 # Sets BROKER_OPTIONS to the command-line options of broker N.
 set_broker_options() {
-    local n voters= roles=broker listeners="$PROTOCOL://127.0.0.1:$(client_port "$1")"
+    local n voters= roles=broker listeners="PLAINTEXT://$(client_address "$1")"
+    BROKER_OPTIONS=(--set "metrics.listener=127.0.0.1:$(metrics_port "$1")")
+    if is_secure; then
+        BROKER_OPTIONS+=(--config "$WORK/data-$1/broker.ini")
+        return
+    fi
     [ "$1" = "$SPARE" ] || roles+=,controller listeners+=",CONTROLLER://127.0.0.1:$(controller_port "$1")"
     for n in $BROKERS; do voters="$voters,$n@127.0.0.1:$(controller_port "$n")"; done
-    BROKER_OPTIONS=(--config "$WORK/broker.ini" --data-dir "$WORK/data-$1" --set "node.id=$1"
+    BROKER_OPTIONS+=(--config "$WORK/broker.ini" --data-dir "$WORK/data-$1" --set "node.id=$1"
         --set "process.roles=$roles" --set "listeners=$listeners"
-        --set "metrics.listener=127.0.0.1:$(metrics_port "$1")"
-        --set "controller.quorum.voters=${voters#,}")
+        --set controller.listener.names=CONTROLLER --set "controller.quorum.voters=${voters#,}")
 }
 
 # Starts broker N in a new session, so that Ctrl-C in the terminal does not signal it.
@@ -136,7 +147,7 @@ restart_broker() {
     [ -f "$WORK/running" ] || { kill "$!"; die 'The demo is no longer running.'; }
     await_broker "$1" 15 ||
         die "Broker $1 (pid $(broker_pid "$1")) is waiting for a quorum. At least two brokers must be running."
-    print_line "Broker $1 (pid $(broker_pid "$1")) is ready at 127.0.0.1:$(client_port "$1")."
+    print_line "Broker $1 (pid $(broker_pid "$1")) is ready at $(client_address "$1")."
 }
 
 # Usage: control_broker kill|stop|start N
@@ -260,7 +271,7 @@ start_shop() {
     ! is_secure || configs=("$WORK/writer.kcat" "$WORK/reader.kcat") reader=(-F "$WORK/reader.kcat")
     # A kcat consumer exits on an unknown topic, so wait until every broker has the last topic in its metadata.
     for n in $BROKERS; do
-        until kcat "${reader[@]}" -L -b "127.0.0.1:$(client_port "$n")" 2>/dev/null | grep -q '"invoices" with 1 partition'; do
+        until kcat "${reader[@]}" -L -b "$(client_address "$n")" 2>/dev/null | grep -q '"invoices" with 1 partition'; do
             tries=$((tries + 1))
             [ "$tries" -lt 200 ] || die "Broker $n does not list the demo's topics: $(tail -n 5 "$WORK/broker-$n.log")"
             sleep 0.1

@@ -39,9 +39,10 @@ module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig
 module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_restart FOLDERS restart USES console_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
+module(console_provision FOLDERS provision USES console_config LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
-module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart
+module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart console_provision
   LINKS PkgConfig::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -53,6 +53,9 @@ struct broker_format_options {
     bool ignores_formatted; /* Formatted directories are skipped. */
     /* Prepares a new cluster for `topic adopt`. Requires ignores_formatted, and no metadata. */
     bool keeps_partitions;
+    /* Before it writes initial voters, the node asks controller.quorum.bootstrap.servers whether a
+     * cluster exists. The security settings must be complete. */
+    bool surveys_controllers;
 };
 
 /* Formats the log directories and then calls `stopped`; `ready` is never called. Fails without

@@ -2,9 +2,11 @@
  * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
  * log. The feature levels and the users of --add-scram go into bootstrap.checkpoint (KIP-900). */
+#include "broker/connections/listener_tls.h"
 #include "broker/quorum/offline.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/server/controller_survey.h"
 #include "broker/server/server_internal.h"
 
 struct node_format {
@@ -341,6 +343,44 @@ static void on_files_written(struct env_job *job)
     }
 }
 
+static void start_writing(struct broker *broker)
+{
+    struct node_format *format = broker->format;
+    ASSERT(!format->busy);
+    snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(server_metadata_dir(broker)));
+    format->busy = true;
+    format->now_ms = env_wall_ms(broker->env);
+    format->job.run = write_files;
+    format->job.done = on_files_written;
+    format->queue = env_queue_open(broker->env, ENV_WORKER_META);
+    env_job_submit(broker->env, format->queue, &format->job);
+}
+
+static void on_controllers_surveyed(struct broker *broker, const struct controller_survey *survey)
+{
+    struct node_format *format = broker->format;
+    bool exists = survey->cluster_id[0] != '\0';
+    if (exists && (broker->format_options.voters == BROKER_FORMAT_STANDALONE ||
+                   strcmp(survey->cluster_id, broker->cluster_id) != 0)) {
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "format: this would create a second cluster, because the controller at %s "
+                    "already belongs to cluster %s. To join it, format with "
+                    "--no-initial-controllers --cluster-id %s. Otherwise correct "
+                    "controller.quorum.bootstrap.servers",
+                    survey->address, survey->cluster_id, survey->cluster_id);
+        return;
+    }
+    /* The directory id in the list belongs to this node's former disk, and to its replicas. */
+    if (exists && !broker->found[broker->settings->metadata_dir_index].formatted &&
+        settings_bool(broker->settings->values, "controller.quorum.auto.join.enable")) {
+        env_info(broker->env, "format: cluster %s is running, so this node will join it as a voter",
+                 broker->cluster_id);
+        format->voters.count = 0;
+        format->directory_id = uuid_zero();
+    }
+    start_writing(broker);
+}
+
 void format_voters(struct broker *broker, void (*then)(struct broker *broker))
 {
     struct node_format *format = broker->format;
@@ -348,15 +388,18 @@ void format_voters(struct broker *broker, void (*then)(struct broker *broker))
         then(broker);
         return;
     }
-    ASSERT(!format->busy);
-    snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(server_metadata_dir(broker)));
     format->then = then;
-    format->busy = true;
-    format->now_ms = env_wall_ms(broker->env);
-    format->job.run = write_files;
-    format->job.done = on_files_written;
-    format->queue = env_queue_open(broker->env, ENV_WORKER_META);
-    env_job_submit(broker->env, format->queue, &format->job);
+    struct err_text text = {""};
+    if (!broker->format_options.surveys_controllers || format->voters.count == 0 ||
+        broker->settings->bootstrap_servers.count == 0) {
+        start_writing(broker);
+    } else if (listener_tls_load_all(&broker->sockets, &text) == ERR_NONE) {
+        controller_survey_start(broker, on_controllers_surveyed);
+    } else {
+        env_warn(broker->env, "format: cannot ask the other controllers for their cluster: %s",
+                 text.text);
+        start_writing(broker);
+    }
 }
 
 bool format_wait(struct broker *broker, void (*after)(struct broker *broker))

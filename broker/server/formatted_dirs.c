@@ -30,7 +30,15 @@ struct formatted_dirs {
     struct err_text text;
 };
 
-static void append_directory_line(struct bytes *out, const char *path)
+void formatted_dirs_append_header(struct bytes *out, const char *cluster_id)
+{
+    bytes_printf(out,
+                 "# barnabasd does not format these log directories again by "
+                 "itself." CLUSTER_ID_KEY "%s\n",
+                 cluster_id);
+}
+
+void formatted_dirs_append_path(struct bytes *out, const char *path)
 {
     size_t length = strlen(path);
     while (length > 1 && path[length - 1] == '/') {
@@ -39,12 +47,23 @@ static void append_directory_line(struct bytes *out, const char *path)
     bytes_printf(out, "\ndirectory=%.*s\n", (int)length, path);
 }
 
-static bool is_listed(const struct formatted_dirs *self, const char *path)
+bool formatted_dirs_has_path(const char *content, const char *path)
 {
     LOCAL_BYTES(line);
-    append_directory_line(&line, path);
+    formatted_dirs_append_path(&line, path);
+    return strstr(content, (const char *)line.data) != NULL;
+}
+
+bool formatted_dirs_parse_cluster_id(const char *content, char cluster_id[64])
+{
+    const char *line = strstr(content, CLUSTER_ID_KEY);
+    return line != NULL && sscanf(line, CLUSTER_ID_KEY "%63s", cluster_id) == 1;
+}
+
+static bool is_listed(const struct formatted_dirs *self, const char *path)
+{
     return self->state == FILE_READ
-               ? strstr((const char *)self->content.data, (const char *)line.data) != NULL
+               ? formatted_dirs_has_path((const char *)self->content.data, path)
                : self->state == FILE_UNREADABLE;
 }
 
@@ -71,8 +90,7 @@ static void read_file(struct env_job *job, struct env_fs *fs)
         return;
     }
     bytes_printf(&self->content, "%s", ""); /* Terminates the text. */
-    const char *line = strstr((const char *)self->content.data, CLUSTER_ID_KEY);
-    if (line == NULL || sscanf(line, CLUSTER_ID_KEY "%63s", self->cluster_id) != 1) {
+    if (!formatted_dirs_parse_cluster_id((const char *)self->content.data, self->cluster_id)) {
         self->error = ERR_FAIL(&self->text, ERR_CORRUPT, "%s has no cluster.id", self->path);
     }
 }
@@ -126,14 +144,11 @@ static void on_written(struct env_job *job)
 static void encode(const struct formatted_dirs *self, struct bytes *out)
 {
     const struct broker *broker = self->broker;
-    bytes_printf(out,
-                 "# barnabasd does not format these log directories again by "
-                 "itself." CLUSTER_ID_KEY "%s\n",
-                 broker->cluster_id);
+    formatted_dirs_append_header(out, broker->cluster_id);
     for (int i = 0; i < broker->all_dir_count; i++) {
         const char *path = server_dir_path(broker, i);
         if (broker->found[i].formatted || is_listed(self, path)) {
-            append_directory_line(out, path);
+            formatted_dirs_append_path(out, path);
         }
     }
 }

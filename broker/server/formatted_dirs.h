@@ -18,3 +18,10 @@ bool formatted_dirs_allow_format(const struct broker *broker, const char *path);
 void formatted_dirs_describe_missing(const struct broker *broker, const char *path,
                                      struct bytes *out);
 void formatted_dirs_free(struct broker *broker);
+
+/* The file's format, which `barnabasd setup` also reads and writes: a header and then the paths. */
+void formatted_dirs_append_header(struct bytes *out, const char *cluster_id);
+void formatted_dirs_append_path(struct bytes *out, const char *path);
+bool formatted_dirs_has_path(const char *content, const char *path);
+/* Returns false if `content` has no header. */
+bool formatted_dirs_parse_cluster_id(const char *content, char cluster_id[64]);

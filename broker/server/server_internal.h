@@ -144,6 +144,8 @@ struct broker {
 
     struct socket_server sockets;
     struct voter_query *leader_query; /* Private to duplicate_leader.c. */
+    struct running_survey *survey;    /* Private to controller_survey.c. */
+    bool awaits_stopped_controllers;  /* Private to readiness.c. */
     struct warning_limit fenced_warning;
     struct warning_limit group_lag_warning;
 

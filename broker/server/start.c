@@ -29,6 +29,8 @@
 #include "broker/log/set_aside/held_logs.h"
 #include "common/base/version.h"
 
+#define JOIN_REMEDY "To join another cluster, move the directory's contents away, and run `format`"
+
 static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);
 static void open_quorum(struct broker *broker);
@@ -45,19 +47,19 @@ static bool load_cluster_id(struct broker *broker)
             continue;
         }
         const char *path = log_dir_path(broker->dirs[i]);
-        if (meta->node_id != broker->node_id) {
-            server_fail(broker, BROKER_EXIT_REFUSED,
-                        "%s holds the data of node %d, but this is node %d: set node.id=%d or use "
-                        "another directory",
-                        path, meta->node_id, broker->node_id, meta->node_id);
-            return false;
-        }
         if (broker->cluster_id[0] != '\0' && strcmp(broker->cluster_id, meta->cluster_id) != 0) {
             server_fail(
                 broker, BROKER_EXIT_REFUSED,
                 "%s belongs to cluster %s, but %s specifies cluster %s: correct log.dirs or "
-                "cluster.id",
+                "cluster.id. " JOIN_REMEDY,
                 path, meta->cluster_id, from, broker->cluster_id);
+            return false;
+        }
+        if (meta->node_id != broker->node_id) {
+            server_fail(broker, BROKER_EXIT_REFUSED,
+                        "%s holds the data of node %d, but this is node %d: set node.id=%d or use "
+                        "another directory. " JOIN_REMEDY,
+                        path, meta->node_id, broker->node_id, meta->node_id);
             return false;
         }
         snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", meta->cluster_id);
@@ -231,7 +233,7 @@ static void all_dirs_open(struct broker *broker)
             return;
         }
     }
-    if (!may_format(broker) || !load_cluster_id(broker) || !check_metadata_location(broker) ||
+    if (!load_cluster_id(broker) || !may_format(broker) || !check_metadata_location(broker) ||
         !format_plan(broker)) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "broker/security/jwks_cache.h"
 #include "broker/server/clock_check.h"
 #include "broker/server/cluster_id.h"
+#include "broker/server/controller_survey.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/self_check.h"
@@ -135,6 +136,7 @@ void stop_cancel_tasks(struct broker *broker)
     env_timer_cancel(broker->env, &broker->quorum_watch);
     cluster_id_cancel(broker);
     duplicate_leader_cancel(broker);
+    controller_survey_cancel(broker);
     liveness_probe_cancel_all(broker);
     failure_detector_stop(broker);
     endpoint_reachability_stop(broker);

@@ -54,6 +54,13 @@ struct net_tls_validity {
 /* Describes the validity period of the keystore's certificate. Returns false if there is none. */
 bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out);
 
+/* Returns true if the keystore's certificate names `host`, a host name or an IP address, as a peer
+ * requires. Otherwise explains the problem in `why`. The context must have a keystore. */
+bool net_tls_names_host(const struct net_tls *tls, const char *host, struct err_text *why);
+/* Returns true if a peer with the same truststore would accept the keystore's certificate from
+ * `host` now. Otherwise explains the problem in `why`. The context must have a keystore. */
+bool net_tls_is_trusted_server(const struct net_tls *tls, const char *host, struct err_text *why);
+
 /* The certificate of a chain that expires first. */
 struct net_tls_expiry {
     int64_t expires_ms; /* Unix time, or 0 if there is no certificate. */

@@ -190,6 +190,41 @@ static int verify_own_certificate(const struct net_tls *tls, int purpose)
     return result;
 }
 
+bool net_tls_names_host(const struct net_tls *tls, const char *host, struct err_text *why)
+{
+    X509 *certificate = SSL_CTX_get0_certificate(tls->ctx);
+    ASSERT(certificate != NULL);
+    int has_address = X509_check_ip_asc(certificate, host, 0); /* -2 for a name */
+    if (has_address == 1 ||
+        (has_address == -2 && (X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
+                               net_tls_matches_wildcard(certificate, host)))) {
+        return true;
+    }
+    char name[128];
+    net_tls_format_name(X509_get_subject_name(certificate), name);
+    return ERR_FAIL(why, false,
+                    "the certificate of %s does not name %.200s: use this host's own certificate, "
+                    "or add the host to its subject alternative names",
+                    name, host);
+}
+
+bool net_tls_is_trusted_server(const struct net_tls *tls, const char *host, struct err_text *why)
+{
+    struct net_tls_validity validity;
+    if (net_tls_validity(tls, &validity) && !validity.is_valid) {
+        return ERR_FAIL(why, false, "%s: renew it, or correct this host's clock",
+                        validity.text.text);
+    }
+    int result = verify_own_certificate(tls, X509_PURPOSE_SSL_SERVER);
+    if (result != X509_V_OK) {
+        return ERR_FAIL(why, false,
+                        "the truststore does not accept the certificate for a server (%s): add its "
+                        "CA to the truststore, and its intermediate certificates to the keystore",
+                        X509_verify_cert_error_string(result));
+    }
+    return net_tls_names_host(tls, host, why);
+}
+
 static bool keeps_trust(const struct net_tls *current, const struct net_tls *next, int purpose,
                         struct err_text *why)
 {

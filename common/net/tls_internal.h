@@ -35,6 +35,8 @@ bool net_tls_review_certificate(const struct net_tls *tls, X509_STORE_CTX *store
 /* Checks the key and the signature algorithm. `allow_weak` admits what Java does: SHA-1, and RSA
  * and DSA keys from 1024 bits. `why` may be NULL. */
 bool net_tls_is_strong_enough(X509 *certificate, bool allow_weak, struct err_text *why);
+/* Returns true if the certificate names `host` with a wildcard that only Java accepts. */
+bool net_tls_matches_wildcard(const X509 *certificate, const char *host);
 /* `usage` is XKU_SSL_SERVER or XKU_SSL_CLIENT. */
 bool net_tls_has_usage(X509 *certificate, uint32_t usage);
 bool net_tls_is_rsa_or_dsa(const EVP_PKEY *key);

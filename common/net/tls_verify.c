@@ -69,7 +69,7 @@ static bool name_to_path(const char *name, size_t size, char path[HOST_NAME_BYTE
 }
 
 /* Java allows a wildcard in every label but the last, as in "*.kafka" or "*.kafka.*.svc". */
-static bool matches_wildcard(const X509 *certificate, const char *host)
+bool net_tls_matches_wildcard(const X509 *certificate, const char *host)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     char path[HOST_NAME_BYTES];
@@ -109,7 +109,7 @@ static bool is_accepted_by_java(const struct net_tls *tls, X509_STORE_CTX *store
     case X509_V_ERR_CA_MD_TOO_WEAK:
         return tls->allow_weak_certificates && net_tls_is_strong_enough(certificate, true, NULL);
     case X509_V_ERR_HOSTNAME_MISMATCH:
-        return host != NULL && matches_wildcard(certificate, host);
+        return host != NULL && net_tls_matches_wildcard(certificate, host);
     default:
         return false;
     }

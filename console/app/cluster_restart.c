@@ -9,6 +9,7 @@
 
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
+#include "console/app/action_steps.h"
 #include "console/app/commands.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
@@ -170,23 +171,6 @@ static int restart_nodes(struct restart_run *run, const struct options *o)
                : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
 
-/* Returns false, and sets `text`, if console.ini or --read-only forbids the restart. */
-static bool is_permitted(const struct options *o, const char *cluster_id, struct err_text *text)
-{
-    struct target target = target_for_cluster(&o->target, cluster_id);
-    if (target.read_only) {
-        err_set(text, "this console is read-only (--read-only, or read.only in console.ini); use "
-                      "--dry-run to preview the restart");
-        return false;
-    }
-    err_set(
-        text,
-        "nothing was changed: this cluster is protected, so a restart requires --confirm %.100s",
-        target.is_protected ? target.context : "");
-    return !target.is_protected ||
-           (o->confirm[0] != NULL && strcmp(o->confirm[0], target.context) == 0);
-}
-
 /* Takes the cluster's lock. A new restart must also wait for an interrupted one to be finished,
  * which may have left a broker evacuated or stopped. */
 static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text *text)
@@ -252,8 +236,8 @@ static int execute(struct restart_run *run, const struct options *o, const struc
     if (o->format == FORMAT_TABLE) {
         print_restart_plan(run, title);
     }
-    if ((!o->dry_run &&
-         (!is_permitted(o, plan->cluster_id, &text) || !claim_cluster(run, m != NULL, &text))) ||
+    if ((!o->dry_run && (!action_steps_are_permitted(o, plan->cluster_id, NULL, &text) ||
+                         !claim_cluster(run, m != NULL, &text))) ||
         (m != NULL && !check_nodes(plan, m, &text))) {
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }

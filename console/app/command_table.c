@@ -62,6 +62,13 @@ static const struct command commands[] = {
      .run = cluster_restart_run, .prepare = cluster_restart_prepare, .access = COMMAND_WRITES,
      .options = "rack broker " RESTART_OPTIONS,
      .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'"},
+    {"cluster init", "[HOST]...",
+     "write the settings, certificates and passwords of a secure cluster, for `barnabasd setup` on "
+     "each host; repeat it to add or replace a host, or to renew the certificates",
+     .run = cluster_init_run, .prepare = cluster_init_prepare, .access = COMMAND_STANDALONE,
+     .options = "out racks data-dirs controllers port certificates renew replace-host remove-host "
+                "name config",
+     .example = "host1 host2 host3 --out prod"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
     {"cluster list-links", "", "show which nodes can connect to each other, and why others cannot",
@@ -151,6 +158,12 @@ static const struct command commands[] = {
      .action = &action_spread, .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
     {"broker unregister", "BROKER", "remove the registration of a stopped broker",
      .action = &action_unregister, .confirm = "BROKER", .example = "4 --confirm 4"},
+    {"broker retire", "BROKER",
+     "take a node out of the cluster for good: drain it, have it stopped, and remove its vote and "
+     "its registrations. BROKER may be a dedicated controller",
+     .run = broker_retire_run, .prepare = broker_retire_prepare, .access = COMMAND_WRITES,
+     .options = "exec node-timeout throttle dry-run confirm", .confirm = "BROKER",
+     .example = "4 --dry-run"},
     {"broker list-dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
     {"broker empty-dir", "BROKER DIR",
      "move all replicas in a log directory to the broker's other directories",
@@ -434,6 +447,9 @@ static const struct command commands[] = {
      .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
     {"quorum remove-voter", "NODE", "remove a voter from the quorum",
      .action = &action_quorum_voter, .confirm = "NODE", .example = "4 --confirm 4"},
+    {"quorum unregister", "NODE",
+     "remove the registration of a stopped controller, which would block feature upgrades",
+     .action = &action_unregister_controller, .confirm = "NODE", .example = "4 --confirm 4"},
 
     {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
      .view = &view_subjects, .run = registry_session_run, .example = "orders"},
@@ -459,6 +475,11 @@ static const struct command commands[] = {
      "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
      "from standard input",
      .action = &action_user_create, .options = "new-password-file", .example = "alice"},
+    {"user provision", "NAME [write=TOPIC|read=TOPIC|group=GROUP|transactional-id=ID]...",
+     "give an application a user with a random password, its ACLs, and the files NAME.properties "
+     "and NAME.kcat. A final * makes a name a prefix, and the default group is NAME",
+     .run = user_provision_run, .access = COMMAND_WRITES, .options = "out dry-run confirm",
+     .example = "billing read=orders write=invoices"},
     {"user set-password", "USER [scram-sha-256|scram-sha-512] [iterations=N]",
      "change the password of a user's SCRAM credentials", .action = &action_user_set_password,
      .options = "new-password-file", .example = "alice --new-password-file alice.txt"},

@@ -45,6 +45,18 @@ int cluster_bundle_run(const struct options *o);
 /* Returns the exit status: 0 for a complete export, 2 for an invalid address, and otherwise 3. */
 int cluster_export_run(const struct options *o);
 
+/* `cluster init`: prepares the files of a cluster, without connecting to it. */
+enum err cluster_init_prepare(struct options *o, struct err_text *text);
+/* Returns the exit status: 0, 1 if a file could not be read or written, or 2 for a wrong request.
+ */
+int cluster_init_run(const struct options *o);
+
+/* `broker retire` and `user provision` run several actions. Each returns an exit status of
+ * action_runner.h, and continues where it ended if it is repeated. */
+enum err broker_retire_prepare(struct options *o, struct err_text *text);
+int broker_retire_run(const struct options *o);
+int user_provision_run(const struct options *o);
+
 /* Implements `cluster restart`, a rolling restart that `change continue` can continue. */
 enum err cluster_restart_prepare(struct options *o, struct err_text *text);
 /* These return an exit status of action_runner.h. */

@@ -109,8 +109,11 @@ static void print_command_help(FILE *to, const struct command *c)
     if (c->example != NULL) {
         fprintf(to, "\nExample:\n  barnabas %s %s\n", c->name, c->example);
     }
-    if (c->access != COMMAND_STANDALONE) {
-        fprintf(to, "\nOptions (for -b and the other general ones, see barnabas help options):\n");
+    if (c->access != COMMAND_STANDALONE || c->options != NULL) {
+        fprintf(to, "\nOptions%s:\n",
+                c->access == COMMAND_STANDALONE
+                    ? ""
+                    : " (for -b and the other general ones, see barnabas help options)");
         print_options(to, c, false);
     }
 }

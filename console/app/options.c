@@ -226,17 +226,40 @@ static const struct option_row rows[] = {
     {"rack", 0, "RACK", "include the brokers with this broker.rack", OFFSET(rack),
      .at_prompt = true},
     {"exec", 0, "COMMAND",
-     "the shell command that restarts a node, with {host} or {id} for the node; without it, the "
-     "console asks you to restart each one",
+     "the shell command that restarts or stops a node, with {host} or {id} for the node; without "
+     "it, the console asks you to do that",
      OFFSET(restart.command)},
     {"node-timeout", 0, "SECONDS",
-     "how long a rolling restart waits for each step of a node that makes no progress (default: "
-     "600)",
+     "how long to wait for each step of a node that makes no progress (default: 600)",
      .parse = parse_node_timeout},
     {"allow-outage", 0, NULL,
      "also restart nodes without which a partition or the quorum has too few replicas, as with a "
      "replication factor of 1",
      OFFSET(restart.allows_outage)},
+    {"out", 0, "DIR", "the directory for the files", OFFSET(out_dir)},
+    {"racks", 0, "RACK[,...]", "the rack of each HOST, in the same order",
+     OFFSET(init.layout.racks)},
+    {"data-dirs", 0, "DIR[,...]",
+     "the log directories of each HOST, one for each disk (default: /var/lib/barnabas/broker)",
+     OFFSET(init.layout.data_dirs)},
+    {"controllers", 0, "HOST[,...]",
+     "further hosts that are only controllers (default: the first three HOSTs are also "
+     "controllers)",
+     OFFSET(init.layout.controllers)},
+    {"port", 0, "PORT", "the clients' port; the nodes use the next two (default: 9092)",
+     OFFSET(init.layout.port)},
+    {"certificates", 0, "DIR",
+     "use your own CA: DIR has ca.pem, and for each host HOST.pem, or HOST.key and HOST.crt",
+     OFFSET(init.certificates)},
+    {"renew", 0, NULL, "issue new certificates for the HOSTs, by default for all",
+     OFFSET(init.renews)},
+    {"replace-host", 0, "OLD",
+     "give the id of the dead node OLD to HOST, by default to a new host of the same name",
+     OFFSET(init.layout.replaced_host)},
+    {"remove-host", 0, "OLD", "delete the files of a retired node",
+     OFFSET(init.layout.removed_host)},
+    {"name", 0, "NAME", "the context to add to console.ini (default: the name of DIR)",
+     OFFSET(init.context_name)},
     {"prune", 0, NULL,
      "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
      "omit",
@@ -321,7 +344,7 @@ static const struct option_row rows[] = {
      .at_prompt = true},
     {"replication-factor", 'r', "COUNT", "the number of replicas of each partition",
      OFFSET(new_topic.replicas), .at_prompt = true},
-    {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
+    {"config", 0, "KEY=VALUE", "a setting; may be repeated", .parse = parse_config,
      .at_prompt = true},
     {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
      OFFSET(new_password_file)},
@@ -393,7 +416,7 @@ bool option_applies(const struct option_row *row, const struct command *command)
                           : command_is_action(command) ? "dry-run confirm"
                                                        : NULL;
     if (command->access == COMMAND_STANDALONE) {
-        return row->parse == parse_help;
+        return row->parse == parse_help || command_list_contains(command->options, row->name);
     }
     return row->is_general || (row->parse == parse_format && !command->opens_console) ||
            command_list_contains(command->options, row->name) ||

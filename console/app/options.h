@@ -3,6 +3,7 @@
 
 #include "console/cluster/config/cluster_context.h"
 #include "console/model/command.h"
+#include "console/provision/cluster_layout.h"
 #include "console/ui/ui.h"
 
 enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV, FORMAT_RAW };
@@ -58,7 +59,15 @@ struct options {
         int config_count;
     } new_topic;
     struct record_options records;
-    char **argv; /* The shell's command line. */
+    /* The options of "cluster init". Its --config is in new_topic. */
+    struct {
+        struct layout_request layout;
+        const char *certificates;
+        const char *context_name;
+        bool renews;
+    } init;
+    const char *out_dir; /* --out, or NULL. */
+    char **argv;         /* The shell's command line. */
     int argc;
     /* options_parse(), for a command that runs other commands. */
     enum err (*parse)(int argc, char **argv, struct options *out, struct err_text *text);

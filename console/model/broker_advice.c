@@ -87,7 +87,10 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
         add_replacement(m, prospects.lost, out);
     } else if (!prospects.can_move || !add_healing(m, b->id, out)) {
         advice_add(out, "; if it is gone for good%s: barnabas broker drain %d",
-                   prospects.can_move ? "" : ", add a broker, then run", id);
+                   prospects.can_move
+                       ? ""
+                       : ", set up a new host with its node.id, or add a broker, then run",
+                   id);
     }
 }
 
@@ -101,12 +104,30 @@ void broker_advice_add_for_empty(const struct model_broker *b, char out[TEXT_MAX
                b->is_drained ? ";" : ",", id, id);
 }
 
+/* Without controller.quorum.auto.join.enable, such a node stays an observer. */
+static bool runs_with_new_directory(const struct model *m, const struct model_voter *voter)
+{
+    return !uuid_is_zero(&voter->directory_id) &&
+           ARRAY_ANY(v, m->quorum.nodes, m->quorum.node_count,
+                     v->node == voter->node && !v->voter && model_voter_is_active(m, v));
+}
+
 void broker_advice_add_for_voter(const struct model *m, char out[TEXT_MAX])
 {
     FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         int id = (int)v->node;
         if (!model_reason_of_voter(MODEL_REASON_VOTER_UNRESPONSIVE, m, v)) {
             continue;
+        }
+        if (runs_with_new_directory(m, v)) {
+            out[0] = '\0';
+            advice_add(
+                out,
+                "node %d runs with a new metadata directory, which is not a voter: barnabas "
+                "quorum remove-voter %d --confirm %d; then run: barnabas quorum add-voter %d %s",
+                id, id, id, id,
+                v->endpoints != NULL ? ADVICE_NAME(v->endpoints) : "NAME://HOST:PORT");
+            return;
         }
         /* Only a static quorum has voters without a directory id, and it cannot lose one. */
         if (uuid_is_zero(&v->directory_id)) {

@@ -397,6 +397,7 @@ const struct row_action row_actions[] = {
      .hint = "add voter"},
     {OBJECT_QUORUM_NODE, "remove the voter", "quorum remove-voter {id}", .input = INPUT_DELETE,
      .hint = "remove"},
+    {OBJECT_QUORUM_NODE, "unregister the controller", .line = "quorum unregister {id}"},
     {OBJECT_GOAL, "accept the proposal", .line = "healing accept {name} {number}"},
     {OBJECT_GOAL, "cancel the remaining moves", "healing cancel {name} {number}",
      .input = INPUT_CANCEL},

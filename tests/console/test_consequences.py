@@ -27,7 +27,8 @@ COVERED = set()
 # These need a damaged log, a backup or several nodes.
 ELSEWHERE = {'partition skip-damage': 'tests/integration/test_damage.py', 'backup purge': 'tests/integration/test_recovery_points.py',
              'partition elect-unclean': 'tests/console/test_unclean_election.py'}
-WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter'}
+WITHOUT_FIGURES = {'quota delete', 'policy delete', 'cluster downgrade-feature', 'broker unregister', 'quorum remove-voter',
+                   'quorum unregister'}
 REPLICA_COMMANDS = {'partition reassign', 'topic set-replicas'}  # See test_replica_consequences.py.
 
 

@@ -340,6 +340,7 @@ ACTIONS = {
     'quorum add-voter': Reversible('2 {listener}', voters, commands('quorum remove-voter 2 --confirm 2'), start_dynamic_quorum,
                                    confirm='2', conflicts=False),
     'quorum remove-voter': Reversible('2 --confirm 2', voters, add_voter, add_voter, conflicts=False),
+    'quorum unregister': Elsewhere('tests/integration/test_setup.py'),
 }
 
 

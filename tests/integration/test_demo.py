@@ -17,7 +17,7 @@ import pytest
 from tests.integration.test_readme_commands import create_checkout
 from tests.support.cluster import read, wait_for
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'openssl', 'ss')]
+pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat', 'ss')]
 
 
 def demo_processes(work):

@@ -469,6 +469,7 @@ static void handle_error_code(struct action *a, const struct action_response *re
     if (response->message != NULL && response->message[0] != '\0') {
         text_add(why, "%s%s", is_rest ? "" : ": ", TEXT_SAFE(response->message));
     }
+    a->last_error = response->code;
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
     a->intent.is_stored |=
         a->plan.is_intent && response->code == KAFKA_NONE && batch_is_last_request(a);

@@ -469,8 +469,9 @@ struct action {
     /* The last time that a poll showed this action's reassignments still in progress. */
     int64_t copied_ms;
     enum action_result result;
-    bool plan_completed;     /* The result is partial only because of what the plan left out. */
-    char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
+    enum kafka_error last_error; /* Of the latest response. */
+    bool plan_completed;         /* The result is partial only because of what the plan left out. */
+    char headline[TEXT_MAX];     /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
     /* Display text for the state after the change, such as the new leader. It is empty until the
      * cluster has been polled again. */

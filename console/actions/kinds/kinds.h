@@ -62,6 +62,7 @@ extern const struct action_ops action_restore;
 extern const struct action_ops action_acknowledge_losses;
 /* broker_unregister.c */
 extern const struct action_ops action_unregister;
+extern const struct action_ops action_unregister_controller;
 
 /* change_undo.c */
 extern const struct action_ops action_undo;

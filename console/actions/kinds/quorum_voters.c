@@ -245,6 +245,16 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return (find_node(m, a->spec.broker, true) != NULL) == (a->plan.rows->to_text != NULL);
 }
 
+static void describe_success(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Done: %s.", a->plan.title);
+    if (a->plan.rows->to_text == NULL) {
+        text_add(headline,
+                 " If it is gone for good, also run: barnabas quorum unregister %d --confirm %d",
+                 (int)a->spec.broker, (int)a->spec.broker);
+    }
+}
+
 /* The command that has listeners as its second argument adds a voter. */
 ACTION_KIND(action_quorum_voter) = {
     .name = "quorum-voter",
@@ -259,6 +269,7 @@ ACTION_KIND(action_quorum_voter) = {
     .send = send_request,
     .verify = verify,
     .state_label = "quorum",
+    .done = describe_success,
     .failed = "The voter change failed",
     .api = "AddRaftVoter and RemoveRaftVoter",
     .unknown = "The change may still take effect. Check `barnabas quorum describe`, and that the "

@@ -1,9 +1,13 @@
 #include "console/cluster/config/cluster_context.h"
 
+#include <libgen.h>
+#include <sys/stat.h>
+
 #include "common/base/ini.h"
 #include "common/client/cluster.h"
 #include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"
+#include "common/secrets/write_file.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/client_properties.h"
 #include "console/cluster/config/connect_config.h"
@@ -366,4 +370,69 @@ int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
     struct lister l = {.names = names, .capacity = capacity};
     scan_file((struct scan){.visit = on_name, .ctx = &l}, &text);
     return l.count;
+}
+
+struct file_search {
+    struct file_context *wanted;
+    bool is_name_chosen;
+};
+
+static enum err on_command_config(void *ctx, const struct ini_entry *e,
+                                  UNUSED struct err_text *text)
+{
+    const struct file_search *search = ctx;
+    struct file_context *c = search->wanted;
+    if (!c->exists && strcmp(e->key, "command.config") == 0 &&
+        strcmp(e->value, c->command_config) == 0 &&
+        (!search->is_name_chosen || strcmp(e->section, c->name) == 0)) {
+        snprintf(c->name, sizeof c->name, "%s", e->section);
+        c->exists = true;
+    }
+    return ERR_NONE;
+}
+
+enum err context_find_for_file(struct file_context *c, bool is_name_chosen, struct err_text *text)
+{
+    char names[MAX_CONTEXTS][CONTEXT_NAME_BYTES];
+    char path[PATH_BYTES] = "";
+    if (!get_ini_path(path)) {
+        return ERR_FAIL(
+            text, ERR_NOT_FOUND,
+            "cannot locate console.ini: set XDG_CONFIG_HOME or HOME to an absolute path");
+    }
+    int count = context_names(names, MAX_CONTEXTS);
+    struct file_search search = {c, is_name_chosen};
+    RETURN_IF_ERROR(scan_file((struct scan){.visit = on_command_config, .ctx = &search}, text));
+    if (!c->exists && ARRAY_ANY(name, names, count, strcmp(*name, c->name) == 0)) {
+        return ERR_FAIL(
+            text, ERR_EXISTS,
+            "%.300s has a context %s with other settings: choose another with --name, or "
+            "remove that section",
+            path, c->name);
+    }
+    if (!c->exists && count == 1 && strcmp(names[0], "default") != 0) {
+        memcpy(c->former_default, names[0], sizeof c->former_default);
+    }
+    return ERR_NONE;
+}
+
+enum err context_add_for_file(const struct file_context *c, struct err_text *text)
+{
+    char given[PATH_BYTES] = "";
+    char resolved[PATH_MAX];
+    bool is_located = get_ini_path(given);
+    ASSERT(is_located && !c->exists);
+    const char *path = realpath(given, resolved) != NULL ? resolved : given; /* Keep a link. */
+    struct stat status;
+    struct file_access access = file_access_own(0600);
+    LOCAL_BYTES(contents);
+    if (stat(path, &status) == 0) {
+        access = (struct file_access){status.st_mode & 0777, status.st_uid, status.st_gid};
+        RETURN_IF_ERROR(file_read_into(NULL, path, &contents, text));
+    }
+    bytes_printf(&contents, "%s[%s]\ncommand.config = %s\n", contents.size > 0 ? "\n" : "", c->name,
+                 c->command_config);
+    AUTO_FREE char *copy = mem_strdup(path);
+    RETURN_IF_ERROR(file_make_directory(dirname(copy), file_access_own(0700), text));
+    return file_update(path, (const char *)contents.data, access, &(bool){false}, text);
 }

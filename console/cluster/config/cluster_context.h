@@ -82,6 +82,19 @@ void context_free(struct context *c);
 enum err context_read_display_settings(enum err (*apply)(void *ctx, const struct ini_entry *e,
                                                          struct err_text *text),
                                        void *ctx, struct err_text *text);
+/* A context whose only setting is command.config. */
+struct file_context {
+    char name[CONTEXT_NAME_BYTES];
+    const char *command_config; /* an absolute path */
+    bool exists;
+    /* The context that a command without -c opens now but not afterwards, or "". */
+    char former_default[CONTEXT_NAME_BYTES];
+};
+/* Looks for `c` in console.ini. Unless `is_name_chosen`, any context with that file counts, and
+ * sets the name. Returns ERR_EXISTS if the name belongs to another cluster. */
+enum err context_find_for_file(struct file_context *c, bool is_name_chosen, struct err_text *text);
+/* Appends `c` to console.ini, which is created if necessary. */
+enum err context_add_for_file(const struct file_context *c, struct err_text *text);
 /* Lists the context names in file order and returns their number, or 0 if console.ini is
  * unreadable. */
 int context_names(char names[][CONTEXT_NAME_BYTES], int capacity);

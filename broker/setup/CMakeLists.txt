@@ -1,0 +1,1 @@
+module(setup USES server security config log_format env net_layers secrets base)

@@ -1,0 +1,274 @@
+/* Turns the node's directory into the files on this host, and checks them before any is installed.
+ */
+#include <unistd.h>
+
+#include "broker/config/config_report.h"
+#include "broker/security/tls_settings.h"
+#include "broker/setup/setup_internal.h"
+#include "common/base/ini_merge.h"
+#include "common/base/node_files.h"
+#include "common/net/tls.h"
+#include "common/secrets/read_file.h"
+
+/* Sets *out to NULL if the file does not exist. */
+static enum err read_text(struct setup *setup, const char *dir, const char *name, const char **out)
+{
+    char *data = NULL;
+    size_t size = 0;
+    enum err e =
+        file_read(arena_printf(&setup->arena, "%s/%s", dir, name), &data, &size, &setup->error);
+    *out = arena_strdup_or_null(&setup->arena, data);
+    file_wipe(data, size);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static enum err read_source(struct setup *setup)
+{
+    static const char *const names[SETUP_FILES] = {[SETUP_TRUSTSTORE] = NODE_FILE_TRUSTSTORE,
+                                                   [SETUP_KEYSTORE] = NODE_FILE_KEYSTORE,
+                                                   [SETUP_CONFIG] = NODE_FILE_CONFIG};
+    const char *source = setup->options->source;
+    for (int i = SETUP_FILES; i-- > 0;) {
+        struct setup_file *file = &setup->files[i];
+        file->path = arena_printf(&setup->arena, "%s/%s", setup->config_dir, names[i]);
+        RETURN_IF_ERROR(read_text(setup, source, names[i], &file->contents));
+        if (file->contents == NULL) {
+            return SETUP_FAIL(setup, ERR_NOT_FOUND,
+                              "%s/%s does not exist: give the directory DIR/HOST that `barnabas "
+                              "cluster init --out DIR` has written for this host",
+                              source, names[i]);
+        }
+    }
+    RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_VOTERS, &setup->initial_voters));
+    RETURN_IF_ERROR(read_text(setup, source, NODE_FILE_ADMIN, &setup->initial_admin));
+    if ((setup->initial_voters == NULL) != (setup->initial_admin == NULL)) {
+        return SETUP_FAIL(setup, ERR_NOT_FOUND,
+                          "%s has only one of " NODE_FILE_VOTERS " and " NODE_FILE_ADMIN
+                          ": copy the whole directory",
+                          source);
+    }
+    return ERR_NONE;
+}
+
+/* Replaces the directory `from` where a value, or an item of a list, begins with it. */
+static const char *replace_dir(struct arena *arena, const char *text, const char *from,
+                               const char *to)
+{
+    LOCAL_BYTES(out);
+    const char *rest = text;
+    for (const char *at; (at = strstr(rest, from)) != NULL; rest = at + strlen(from)) {
+        bool is_whole =
+            at > text && strchr(" =,", at[-1]) != NULL && strchr("/,\n", at[strlen(from)]) != NULL;
+        bytes_printf(&out, "%.*s%s", (int)(at - rest), rest, is_whole ? to : from);
+    }
+    bytes_printf(&out, "%s", rest);
+    return arena_strdup(arena, (const char *)out.data);
+}
+
+static enum err plan_config(struct setup *setup)
+{
+    struct arena *arena = &setup->arena;
+    struct setup_file *config = &setup->files[SETUP_CONFIG];
+    if (!setup->is_service) {
+        const char *text = replace_dir(arena, config->contents, NODE_CONFIG_DIR, setup->config_dir);
+        text = replace_dir(arena, text, NODE_DATA_DIR, setup->default_data_dir);
+        config->contents = arena_printf(
+            arena,
+            "%s\n# This file tells a missing disk from a new one.\nlog.dirs.state.file = %s\n",
+            text, setup->state_path);
+    }
+    static const char copy_name[] = "." NODE_FILE_CONFIG ".setup";
+    setup->generated = (struct setup_file){
+        arena_printf(arena, "%s/%s", setup->config_dir, copy_name), config->contents};
+    const char *current = NULL;
+    const char *previous = NULL;
+    RETURN_IF_ERROR(read_text(setup, setup->config_dir, NODE_FILE_CONFIG, &current));
+    RETURN_IF_ERROR(read_text(setup, setup->config_dir, copy_name, &previous));
+    if (current == NULL || strcmp(current, config->contents) == 0) {
+        return ERR_NONE;
+    }
+    if (previous == NULL || strstr(current, "\ncluster.id") == NULL) {
+        setup->replaced_config = current;
+        return ERR_NONE;
+    }
+    LOCAL_BYTES(merged);
+    LOCAL_BYTES(overridden);
+    ini_merge(current, previous, config->contents, &merged, &overridden);
+    config->contents = arena_strdup(arena, (const char *)merged.data);
+    setup->overridden_keys = arena_strdup(arena, (const char *)overridden.data);
+    return ERR_NONE;
+}
+
+/* Reads a file as it will be after the installation. */
+static enum err read_planned(void *ctx, const char *path, struct bytes *out, struct err_text *text)
+{
+    const struct setup *setup = ctx;
+    const struct setup_file *file =
+        ARRAY_FIND(item, setup->files, SETUP_FILES, strcmp(item->path, path) == 0);
+    if (file == NULL) {
+        return file_read_into(NULL, path, out, text);
+    }
+    bytes_append(out, file->contents, strlen(file->contents));
+    return ERR_NONE;
+}
+
+static void load_settings(struct setup *setup, bool defers_secrets, struct config_report *report)
+{
+    const char *environment[] = {
+        arena_printf(&setup->arena, "STATE_DIRECTORY=%s", setup->default_data_dir), NULL};
+    const struct config_sources sources = {.file = setup->files[SETUP_CONFIG].path,
+                                           .environment = environment,
+                                           .is_formatting = defers_secrets,
+                                           .read_file = read_planned,
+                                           .ctx = setup};
+    broker_settings_free(setup->settings);
+    setup->settings = broker_settings_new();
+    setup->settings->working_dir = "/";
+    (void)broker_settings_load(setup->settings, &sources, report);
+}
+
+static enum err check_settings(struct setup *setup, bool *has_all_secrets)
+{
+    struct config_report report = {0};
+    load_settings(setup, false, &report);
+    *has_all_secrets = !report.has_unresolved_variable;
+    if (!*has_all_secrets) { /* Only the service can read its credentials. */
+        config_report_free(&report);
+        report = (struct config_report){0};
+        load_settings(setup, true, &report);
+    }
+    FOR_EACH_ITEM(problem, report) {
+        fprintf(stderr, "barnabasd: %s%s\n", problem->severity == CONFIG_WARNING ? "warning: " : "",
+                problem->message.text);
+    }
+    bool is_valid = report.totals[CONFIG_ERROR] + report.totals[CONFIG_INSECURE] == 0;
+    config_report_free(&report);
+    if (!is_valid) {
+        return SETUP_FAIL(setup, ERR_INVALID, "correct these settings in %s/%s or in %s",
+                          setup->options->source, NODE_FILE_CONFIG,
+                          setup->files[SETUP_CONFIG].path);
+    }
+    if (setup->settings->cluster_id[0] == '\0') {
+        return SETUP_FAIL(setup, ERR_INVALID,
+                          "%s/%s does not set cluster.id: use a file of `barnabas cluster init`",
+                          setup->options->source, NODE_FILE_CONFIG);
+    }
+    return ERR_NONE;
+}
+
+/* A reload refuses some changes of a certificate, such as another subject. */
+static void compare_with_installed(struct setup *setup, const struct env_tls_config *config,
+                                   const struct net_tls *planned)
+{
+    struct net_tls_allowed_changes allowed = {.subject = config->allow_dn_changes,
+                                              .fewer_alt_names = config->allow_san_changes};
+    struct net_tls *installed = NULL;
+    struct err_text why;
+    if (net_tls_open(&config->tls, file_read_into, NULL, &installed, &why) == ERR_NONE &&
+        !net_tls_can_replace(installed, planned, allowed, &why)) {
+        setup->restart_reason = arena_strdup(&setup->arena, why.text);
+    }
+    net_tls_free(installed);
+}
+
+static enum err check_certificates(struct setup *setup, const struct endpoint_list *advertised)
+{
+    FOR_EACH_ITEM(endpoint, *advertised) {
+        struct channel_config listener =
+            channel_config_of(setup->settings, endpoint->name, endpoint->protocol);
+        struct env_tls_config config;
+        struct net_tls *tls = NULL;
+        if (!security_protocol_uses_tls(endpoint->protocol)) {
+            continue;
+        }
+        bool is_usable =
+            tls_settings_read(&listener, &setup->arena, &config, &setup->error) == ERR_NONE &&
+            net_tls_open(&config.tls, read_planned, setup, &tls, &setup->error) == ERR_NONE &&
+            (!config.connects_nodes ||
+             net_tls_is_trusted_server(tls, endpoint->host, &setup->error));
+        if (is_usable) {
+            compare_with_installed(setup, &config, tls);
+        }
+        net_tls_free(tls);
+        if (!is_usable) {
+            err_wrap(&setup->error, "the certificates in %s are not usable",
+                     setup->options->source);
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
+}
+
+static enum err load(struct setup *setup)
+{
+    bool has_all_secrets = false;
+    RETURN_IF_ERROR(read_source(setup));
+    RETURN_IF_ERROR(plan_config(setup));
+    RETURN_IF_ERROR(check_settings(setup, &has_all_secrets));
+    const struct broker_settings *settings = setup->settings;
+    const struct endpoint_list *own = settings->advertised_controllers.count > 0
+                                          ? &settings->advertised_controllers
+                                          : &settings->advertised;
+    const struct endpoint *internal = endpoints_find(own, settings->inter_broker_listener);
+    ASSERT(own->count > 0);
+    setup->host = (internal != NULL ? internal : own->items)->host;
+    if (has_all_secrets) {
+        RETURN_IF_ERROR(check_certificates(setup, &settings->advertised));
+        RETURN_IF_ERROR(check_certificates(setup, &settings->advertised_controllers));
+    }
+    return ERR_NONE;
+}
+
+enum broker_exit node_config_load(struct setup *setup)
+{
+    return load(setup) == ERR_NONE ? BROKER_EXIT_OK : BROKER_EXIT_USAGE;
+}
+
+static enum err keep_replaced_config(struct setup *setup)
+{
+    const char *config_path = setup->files[SETUP_CONFIG].path;
+    const char *path = arena_printf(&setup->arena, "%s.before-setup", config_path);
+    for (int number = 2; access(path, F_OK) == 0; number++) {
+        path = arena_printf(&setup->arena, "%s.before-setup.%d", config_path, number);
+    }
+    RETURN_IF_ERROR(file_update(path, setup->replaced_config, file_access_own(0600),
+                                &setup->is_changed, &setup->error));
+    printf("kept the previous settings as %s\n", path);
+    return ERR_NONE;
+}
+
+static enum err install(struct setup *setup)
+{
+    RETURN_IF_ERROR(file_make_directory(
+        setup->config_dir, file_access_own(setup->is_service ? 0755 : 0700), &setup->error));
+    if (setup->replaced_config != NULL) {
+        RETURN_IF_ERROR(keep_replaced_config(setup));
+    }
+    /* The service may read its files, but not change them. */
+    struct file_access secret = file_access_own(setup->is_service ? 0640 : 0600);
+    secret.group = setup->user.group;
+    for (int i = 0; i < SETUP_FILES; i++) {
+        bool is_changed = false;
+        RETURN_IF_ERROR(file_update(setup->files[i].path, setup->files[i].contents,
+                                    i == SETUP_TRUSTSTORE ? file_access_own(0644) : secret,
+                                    &is_changed, &setup->error));
+        if (is_changed) {
+            printf("installed %s\n", setup->files[i].path);
+            setup->is_changed = setup->needs_reload = true;
+            setup->restart_reason =
+                i == SETUP_CONFIG ? "its settings have changed" : setup->restart_reason;
+        }
+    }
+    if (setup->overridden_keys != NULL && setup->overridden_keys[0] != '\0') {
+        SETUP_WARN("the new settings replace this host's own values of %s",
+                   setup->overridden_keys + strlen(", "));
+    }
+    return file_update(setup->generated.path, setup->generated.contents, file_access_own(0600),
+                       &setup->is_changed, &setup->error);
+}
+
+enum broker_exit node_config_install(struct setup *setup)
+{
+    enum err e = install(setup);
+    return e == ERR_NONE ? BROKER_EXIT_OK : exit_code_for(e);
+}

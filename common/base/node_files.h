@@ -1,0 +1,19 @@
+/* The directory that `barnabas cluster init` writes for each node, and that `barnabasd setup`
+ * reads.
+ */
+#pragma once
+
+#define NODE_FILE_CONFIG     "broker.ini"
+#define NODE_FILE_KEYSTORE   "node.pem" /* the private key and the certificate chain */
+#define NODE_FILE_TRUSTSTORE "ca.pem"
+/* Only the controllers that create the cluster have these. Each holds one argument of `barnabasd
+ * format`: that of --initial-controllers, and that of --add-scram. */
+#define NODE_FILE_VOTERS "initial-controllers"
+#define NODE_FILE_ADMIN  "initial-admin"
+
+/* The paths in broker.ini. `barnabasd setup --prefix` replaces both. */
+#define NODE_CONFIG_DIR "/etc/barnabas"
+#define NODE_DATA_DIR   "/var/lib/barnabas/broker"
+
+/* A path that consists of these characters needs no quoting in broker.ini, a unit or a shell. */
+#define NODE_PATH_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+@"

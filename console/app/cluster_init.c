@@ -1,0 +1,197 @@
+/* `cluster init`: writes the cluster's directory and its context, and prints what to do next. */
+#include "common/base/node_files.h"
+#include "console/app/commands.h"
+#include "console/app/options.h"
+#include "console/model/advice.h"
+#include "console/provision/cluster_dir.h"
+
+enum { CONTEXT_NAME_MAX = 48 }; /* inih shortens longer section names. */
+
+static enum err name_context(const struct options *o, struct cluster_dir *dir,
+                             struct file_context *context, struct err_text *text)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    const char *name = text_or(o->init.context_name, strrchr(dir->path, '/') + 1);
+    if (name[0] == '\0' || name[strspn(name, allowed)] != '\0' || strlen(name) > CONTEXT_NAME_MAX) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "\"%.100s\" cannot name a context: give --name up to %d letters, digits and ._-", name,
+            CONTEXT_NAME_MAX);
+    }
+    if (strpbrk(dir->path, ";\\\r\n") != NULL) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "--out: a settings file cannot refer to %s, because of a semicolon,"
+                        " backslash or line break",
+                        dir->path);
+    }
+    snprintf(context->name, sizeof context->name, "%s", name);
+    context->command_config = arena_printf(&dir->arena, "%s/" CLUSTER_DIR_ADMIN_FILE, dir->path);
+    return context_find_for_file(context, o->init.context_name != NULL, text);
+}
+
+static bool has_changed_file(const struct cluster_dir *dir, const struct layout_node *node,
+                             const char *suffix)
+{
+    return ARRAY_ANY(file, dir->files, dir->file_count,
+                     file->is_changed && (node == NULL || file->node_id == node->id) &&
+                         ends_with(file->path, suffix));
+}
+
+static const char *describe_change(const struct cluster_dir *dir, const struct layout_node *node)
+{
+    bool has_settings = has_changed_file(dir, node, "/" NODE_FILE_CONFIG);
+    bool has_certificate = has_changed_file(dir, node, ".pem");
+    return node->is_new                      ? "new"
+           : has_settings && has_certificate ? "new settings and certificates"
+           : has_settings                    ? "new settings"
+           : has_certificate                 ? "new certificates"
+                                             : "unchanged";
+}
+
+static void print_nodes(const struct cluster_dir *dir)
+{
+    const struct cluster_layout *layout = &dir->after;
+    int host_cells = (int)strlen("host");
+    int rack_cells = (int)strlen("rack");
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        host_cells = MAX(host_cells, (int)strlen(node->host));
+        rack_cells = MAX(rack_cells, (int)strlen(node->rack));
+    }
+    printf("%4s  %-*s  %-17s  %-*s  files\n", "node", host_cells, "host", "roles", rack_cells,
+           "rack");
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        const char *roles = !node->is_broker      ? "controller"
+                            : node->is_controller ? "broker,controller"
+                                                  : "broker";
+        printf("%4d  %-*s  %-17s  %-*s  %s\n", node->id, host_cells, node->host, roles, rack_cells,
+               node->rack[0] != '\0' ? node->rack : "-", describe_change(dir, node));
+    }
+}
+
+static void print_setup_commands(const struct cluster_dir *dir, const char *given_path)
+{
+    const struct cluster_layout *layout = &dir->after;
+    const char *heading = "\nInstall the package barnabasd on each of these hosts, and run:\n";
+    int path_size = (int)strlen(given_path) - (int)ends_with(given_path, "/");
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        if (has_changed_file(dir, node, "")) {
+            bool is_v6 = strchr(node->host, ':') != NULL;
+            const char *source = TEXT_FORMAT("%s%.*s/%s", is_v6 && given_path[0] != '/' ? "./" : "",
+                                             path_size, given_path, node->host);
+            LOCAL_BYTES(quoted);
+            advice_quote(&quoted, source);
+            printf("%s  scp -rp %.*s %s%s%s: && ssh %s sudo barnabasd setup %s\n", heading,
+                   (int)quoted.size, (const char *)quoted.data, is_v6 ? "[" : "", node->host,
+                   is_v6 ? "]" : "", node->host, node->host);
+            heading = "";
+        }
+    }
+}
+
+static void print_next_steps(const struct cluster_dir *dir, const char *context)
+{
+    const struct cluster_layout *layout = &dir->after;
+    int brokers = cluster_layout_count_brokers(layout);
+    bool is_new = dir->before.cluster_id == NULL;
+    printf("\n%s:\n  barnabas -c %s cluster check --wait --timeout 5m\n",
+           is_new ? "The cluster starts when all of its controllers run. Then" : "Then", context);
+    if (is_new) {
+        printf("  barnabas -c %s user provision NAME write=TOPIC read=TOPIC\n", context);
+    }
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        if (!is_new && node->is_broker && node->id >= dir->before.next_node_id) {
+            printf("  barnabas -c %s broker fill %d\n", context, node->id);
+        }
+    }
+    if (!is_new && brokers >= LAYOUT_FULL_REPLICATION &&
+        cluster_layout_count_brokers(&dir->before) < LAYOUT_FULL_REPLICATION) {
+        printf("  barnabas -c %s topic set-replicas TOPIC 3    # for each topic\n"
+               "  barnabas -c %s cluster alter-config min.insync.replicas=2\n",
+               context, context);
+    }
+    if (is_new) {
+        printf("\nKeep %s secret, and back it up: it has the passwords%s.\n", TEXT_SAFE(dir->path),
+               layout->has_own_ca ? " and the key of the CA" : "");
+    }
+}
+
+static void print_warnings(const struct cluster_dir *dir, const struct file_context *context)
+{
+    const struct cluster_layout *layout = &dir->after;
+    AUTO_FREE char *lines = str_from_bytes(
+        dir->warnings.size > 0 ? (const char *)dir->warnings.data : "", dir->warnings.size);
+    for (char *rest = lines; rest != NULL && *rest != '\0';) {
+        PRINT_ERROR("warning: %s", TEXT_SAFE(strsep(&rest, "\n")));
+    }
+    if (dir->before.node_count != layout->node_count &&
+        MIN(cluster_layout_count_brokers(layout), cluster_layout_count_controllers(layout)) <
+            LAYOUT_FULL_REPLICATION) {
+        PRINT_ERROR("warning: with fewer than three brokers or controllers, the failure of one "
+                    "host can stop the cluster");
+    }
+    if (context->former_default[0] != '\0') {
+        PRINT_ERROR("warning: console.ini now has several contexts, so open %s with -c %s",
+                    TEXT_SAFE(context->former_default), TEXT_SAFE(context->former_default));
+    }
+}
+
+static void print_result(const struct options *o, const struct cluster_dir *dir,
+                         const struct file_context *context)
+{
+    const struct cluster_layout *layout = &dir->after;
+    bool is_changed = has_changed_file(dir, NULL, "") || !context->exists;
+    printf("Cluster %s, context %s%s\n\n", layout->cluster_id, context->name,
+           is_changed ? "" : "; nothing was changed");
+    print_nodes(dir);
+    if (ARRAY_ANY(node, layout->nodes, layout->node_count, node->is_new)) {
+        printf("\nOpen TCP port %d for clients, and %d and %d between the nodes.\n",
+               layout->port + LAYOUT_CLIENTS, layout->port + LAYOUT_CONTROLLER,
+               layout->port + LAYOUT_BROKERS);
+    }
+    if (ARRAY_ANY(node, layout->nodes, layout->node_count, has_changed_file(dir, node, ""))) {
+        print_setup_commands(dir, o->out_dir);
+        print_next_steps(dir, context->name);
+    }
+    fflush(stdout);
+    print_warnings(dir, context);
+}
+
+enum err cluster_init_prepare(struct options *o, struct err_text *text)
+{
+    err_set(text,
+            "cluster init needs --out DIR, the directory for the cluster's files and secrets");
+    return o->out_dir != NULL ? ERR_NONE : ERR_INVALID;
+}
+
+int cluster_init_run(const struct options *o)
+{
+    struct cluster_dir_request request = {.path = o->out_dir,
+                                          .layout = o->init.layout,
+                                          .certificates = o->init.certificates,
+                                          .renews = o->init.renews};
+    request.layout.hosts = o->words;
+    request.layout.host_count = o->word_count;
+    request.layout.settings = o->new_topic.configs;
+    request.layout.setting_count = o->new_topic.config_count;
+    request.layout.has_own_ca = o->init.certificates == NULL;
+    struct cluster_dir dir = {0};
+    struct file_context context = {0};
+    struct err_text text;
+    enum err e = cluster_dir_prepare(&dir, &request, &text);
+    e = e == ERR_NONE ? name_context(o, &dir, &context, &text) : e;
+    if (e != ERR_NONE) {
+        PRINT_ERROR("nothing was changed: %s", TEXT_SAFE(text.text));
+    } else if ((e = cluster_dir_write(&dir, &text)) != ERR_NONE) {
+        PRINT_ERROR("%s", TEXT_SAFE(text.text));
+    } else {
+        e = context.exists ? ERR_NONE : context_add_for_file(&context, &text);
+        print_result(o, &dir, &context);
+        if (e != ERR_NONE) {
+            PRINT_ERROR("the context was not added: %s; use --command-config %s instead of -c",
+                        TEXT_SAFE(text.text), TEXT_SAFE(context.command_config));
+        }
+    }
+    cluster_dir_free(&dir);
+    return e == ERR_NONE ? fflush(stdout) != 0 : e == ERR_INVALID ? 2 : 1;
+}

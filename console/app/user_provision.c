@@ -1,0 +1,325 @@
+/* `user provision`: write the client's files -> grant the ACLs -> create the user -> log in.
+ *
+ * The files come first, so that the password of a user who exists is never lost.
+ *
+ * Failure modes: a repeated command takes the password from the file, and adds what is missing. An
+ * existing user without the file is refused, because a new password would lock its clients out. */
+#include <unistd.h>
+
+#include "common/base/properties.h"
+#include "common/client/client_tls.h"
+#include "common/sasl/jaas.h"
+#include "common/secrets/read_file.h"
+#include "common/secrets/write_file.h"
+#include "console/actions/kinds/kinds.h"
+#include "console/app/action_runner.h"
+#include "console/app/action_steps.h"
+#include "console/app/commands.h"
+#include "console/app/print_view_once.h"
+#include "console/cluster/config/client_config.h"
+#include "console/cluster/config/client_properties.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/model/security.h"
+#include "console/provision/client_files.h"
+#include "console/provision/random_text.h"
+
+enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };
+
+struct provision {
+    const struct options *options;
+    struct arena arena;
+    struct err_text message; /* the result, or why the command ends */
+    struct client_login login;
+    const char *dir;
+    const char *java_path;
+    bool has_file;
+    bool has_user;
+    struct action_step grants[2]; /* for writing and for reading; unused ones have no action */
+};
+
+enum { GRANT_WRITE, GRANT_READ };
+
+static void add_resource(struct provision *p, int grant, const char *type, const char *name)
+{
+    struct action_step *step = &p->grants[grant];
+    if (step->action == NULL) {
+        *step = (struct action_step){
+            .action = &action_acl_allow,
+            .words = {p->login.user, grant == GRANT_WRITE ? "producer" : "consumer"}};
+    }
+    int at = FIND_INDEX(i, OPTIONS_MAX_WORDS, step->words[i] == NULL);
+    ASSERT(at >= 0 && at < OPTIONS_MAX_WORDS - 1); /* The command's own words are more. */
+    step->words[at] = arena_printf(&p->arena, "%s:%s", type, name);
+}
+
+static bool has_argument(const struct options *o, const char *prefix)
+{
+    return ARRAY_ANY(word, o->words + 1, o->word_count - 1, starts_with(*word, prefix));
+}
+
+static enum err parse_arguments(struct provision *p)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
+    static const struct {
+        const char *prefix;
+        int grant;
+        const char *type;
+    } kinds[] = {{"write=", GRANT_WRITE, "topic"},
+                 {"transactional-id=", GRANT_WRITE, "transactional-id"},
+                 {"read=", GRANT_READ, "topic"},
+                 {"group=", GRANT_READ, "group"}};
+    const struct options *o = p->options;
+    const char *name = p->login.user = o->words[0];
+    if (!isalnum((unsigned char)name[0]) || name[strspn(name, allowed)] != '\0' ||
+        strlen(name) > NAME_MAX_BYTES) {
+        return ERR_FAIL(&p->message, ERR_INVALID,
+                        "\"%.100s\" cannot name both a user and its files: "
+                        "use letters, digits and ._-@",
+                        name);
+    }
+    if (strcmp(name, LAYOUT_NODE_USER) == 0 || o->word_count > OPTIONS_MAX_WORDS - 4) {
+        return ERR_FAIL(&p->message, ERR_INVALID, "%s",
+                        strcmp(name, LAYOUT_NODE_USER) == 0
+                            ? LAYOUT_NODE_USER " is the nodes' own user: choose another name"
+                            : "too many arguments: repeat the command for the others");
+    }
+    FOR_EACH(word, o->words + 1, o->word_count - 1) {
+        int at = FIND_INDEX(i, ARRAY_LENGTH(kinds), starts_with(*word, kinds[i].prefix));
+        if (at < 0 || (*word)[strlen(kinds[at].prefix)] == '\0' || strchr(*word, ',') != NULL) {
+            return ERR_FAIL(&p->message, ERR_INVALID,
+                            "%.200s: expected write=TOPIC, read=TOPIC, "
+                            "group=GROUP or transactional-id=ID, once for each name",
+                            *word);
+        }
+        add_resource(p, kinds[at].grant, kinds[at].type, *word + strlen(kinds[at].prefix));
+    }
+    if (has_argument(o, "read=") && !has_argument(o, "group=")) {
+        add_resource(p, GRANT_READ, "group", name);
+    }
+    return ERR_NONE;
+}
+
+/* The application connects as the console does, except for its login. */
+static enum err read_connection(struct provision *p)
+{
+    const struct target *target = &p->options->target;
+    const struct settings *settings = target->settings;
+    if (!client_config_uses(settings, "SASL")) {
+        return ERR_FAIL(
+            &p->message, ERR_INVALID,
+            "the console does not log in with SASL, so it does not know where an "
+            "application can: connect to the SASL listener, or use `barnabas user create`");
+    }
+    bool uses_256 = str_equal(settings_string(settings, "sasl.mechanism"), "SCRAM-SHA-256");
+    p->login.mechanism = uses_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
+    p->login.bootstrap = target->bootstrap;
+    p->login.protocol = settings_string(settings, "security.protocol");
+    if (!client_config_uses(settings, "SSL") ||
+        (tls_config_find_setting(settings, "ssl.truststore.location") == NULL &&
+         tls_config_find_setting(settings, "ssl.truststore.certificates") == NULL)) {
+        return ERR_NONE;
+    }
+    struct net_tls *tls = NULL;
+    LOCAL_BYTES(trusted);
+    LOCAL_BYTES(identity);
+    RETURN_IF_ERROR(client_tls_open(tls_config_find_setting, settings, &tls, &p->message));
+    net_tls_export_pem(tls, &trusted, &identity);
+    net_tls_free(tls);
+    p->login.ca_pem =
+        arena_printf(&p->arena, "%.*s", (int)trusted.size, (const char *)trusted.data);
+    p->login.ca_path = arena_printf(&p->arena, "%s/%s-ca.pem", p->dir, p->login.user);
+    return ERR_NONE;
+}
+
+static enum err take_password(void *ctx, UNUSED int line, const char *key, const char *value,
+                              struct err_text *text)
+{
+    struct provision *p = ctx;
+    struct jaas jaas;
+    if (strcmp(key, "sasl.jaas.config") == 0) {
+        RETURN_IF_ERROR(jaas_read(value, &jaas, text));
+        if (str_equal(jaas_option(&jaas, "username"), p->login.user)) {
+            p->login.password = arena_strdup_or_null(&p->arena, jaas_option(&jaas, "password"));
+        }
+        jaas_free(&jaas);
+    }
+    return ERR_NONE;
+}
+
+static enum err locate_files(struct provision *p)
+{
+    char resolved[PATH_MAX];
+    const char *dir = text_or(p->options->out_dir, ".");
+    if (realpath(dir, resolved) == NULL) {
+        return ERR_FAIL(&p->message, ERR_INVALID, "--out %.300s: %s; create the directory first",
+                        dir, strerror(errno));
+    }
+    p->dir = arena_strdup(&p->arena, resolved);
+    p->java_path = arena_printf(&p->arena, "%s/%s.properties", p->dir, p->login.user);
+    char *data = NULL;
+    size_t size = 0;
+    enum err e = file_read(p->java_path, &data, &size, &p->message);
+    if (e == ERR_NOT_FOUND) {
+        p->login.password = random_text_password(&p->arena);
+        return ERR_NONE;
+    }
+    p->has_file = true;
+    e = e == ERR_NONE ? properties_read(p->java_path, data, size, take_password, p, &p->message)
+                      : e;
+    file_wipe(data, size);
+    if (e == ERR_NONE && (p->login.password == NULL || strpbrk(p->login.password, "\r\n") != NULL ||
+                          strlen(p->login.password) >= ACTION_PASSWORD_BYTES)) {
+        e = ERR_FAIL(&p->message, ERR_EXISTS,
+                     "%s exists, but has no password of %s: move it away, or "
+                     "use --out",
+                     p->java_path, p->login.user);
+    }
+    return e;
+}
+
+static int read_cluster(struct provision *p)
+{
+    const struct options *o = p->options;
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES] = "";
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_USERS};
+    if (poll_snapshot_once(o, &scope, NULL, &m, why) != 0 || m == NULL) {
+        return ERR_FAIL(&p->message, RUN_ACTION_UNKNOWN, "nothing was changed: %.450s", why);
+    }
+    const char *principal = arena_printf(&p->arena, SECURITY_USER_PREFIX "%s", p->login.user);
+    p->has_user = security_of_principal(m->security.entries[SECURITY_USER], principal).count > 0;
+    int status = RUN_ACTION_FAILED;
+    if (m->parts[MODEL_USERS].state != MODEL_READ) {
+        err_set(
+            &p->message, "nothing was changed: %s",
+            text_or(security_unavailable(m, SECURITY_USER, TEXT_BUFFER), "cannot list the users"));
+    } else if (p->has_user && !p->has_file) {
+        err_set(&p->message,
+                "nothing was changed: the user %s exists, but %.200s does not. Give --out "
+                "the directory with that file, use `barnabas acl allow`, or delete the user first",
+                p->login.user, p->java_path);
+    } else if (action_steps_are_permitted(o, m->cluster_id, NULL, &p->message)) {
+        status = RUN_ACTION_DONE;
+    }
+    model_unref(m);
+    return status;
+}
+
+/* An existing file is the application's, which may have added its own settings. */
+static enum err write_files(struct provision *p)
+{
+    const struct {
+        const char *path;
+        const char *contents;
+        mode_t mode;
+    } files[] = {{p->java_path, client_files_format_java(&p->login, &p->arena), 0600},
+                 {arena_printf(&p->arena, "%s/%s.kcat", p->dir, p->login.user),
+                  client_files_format_librdkafka(&p->login, &p->arena), 0600},
+                 {p->login.ca_path, p->login.ca_pem, 0644}};
+    FOR_EACH(file, files, ARRAY_LENGTH(files)) {
+        if (file->path != NULL && !(p->has_file && access(file->path, F_OK) == 0)) {
+            RETURN_IF_ERROR(file_update(file->path, file->contents, file_access_own(file->mode),
+                                        &(bool){false}, &p->message));
+            fprintf(action_steps_output(p->options), "Wrote %s\n", TEXT_SAFE(file->path));
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Connects with the application's file, through the console's proxy and address map. */
+static bool can_log_in(struct provision *p)
+{
+    struct options as_user = {.timeout_ms = p->options->timeout_ms};
+    struct settings *settings = client_config_new();
+    LOCAL_BYTES(notice);
+    enum err e = settings_set(settings, "command.config", p->java_path, SETTING_FROM_ARGUMENT,
+                              "--out", &p->message);
+    static const char *const routes[] = {"socks5", "map"};
+    FOR_EACH(name, routes, ARRAY_LENGTH(routes)) {
+        struct setting_info info;
+        if (e == ERR_NONE && settings_info_of(p->options->target.settings, *name, &info) &&
+            info.effective_text != NULL) {
+            e = settings_set(settings, *name, info.effective_text, SETTING_FROM_ARGUMENT, *name,
+                             &p->message);
+        }
+    }
+    e = e == ERR_NONE ? client_properties_load(settings, &notice, &p->message) : e;
+    as_user.target = (struct target){.bootstrap = p->login.bootstrap, .settings = settings};
+    e = e == ERR_NONE ? connection_options_new(settings, &as_user.target.connection, &p->message)
+                      : e;
+    bool has_logged_in = false;
+    /* The brokers learn of a new user a moment after the controller. */
+    for (int i = 0; e == ERR_NONE && !has_logged_in && i < (p->has_user ? 1 : LOGIN_ATTEMPTS);
+         i++) {
+        const struct model *m = NULL;
+        char why[ONCE_ERROR_BYTES] = "";
+        usleep(i > 0 ? LOGIN_RETRY_MS * 1000 : 0);
+        (void)poll_snapshot_once(
+            &as_user, &(struct poll_scope){.parts = 1u << MODEL_CLUSTER, .standard_apis = true},
+            NULL, &m, why);
+        has_logged_in = m != NULL;
+        model_unref(m);
+        err_set(&p->message, "%.480s", why);
+    }
+    connection_options_free(as_user.target.connection);
+    client_config_free(settings);
+    return has_logged_in;
+}
+
+static int run_steps(struct provision *p)
+{
+    const struct options *o = p->options;
+    struct action_step creation = {
+        .action = &action_user_create, .words = {p->login.user}, .password = p->login.password};
+    const struct action_step *steps[] = {&p->grants[GRANT_WRITE], &p->grants[GRANT_READ],
+                                         &creation};
+    creation.action = p->has_user ? NULL : creation.action;
+    FOR_EACH(step, steps, ARRAY_LENGTH(steps)) {
+        int status = (*step)->action != NULL ? action_steps_run(o, *step) : RUN_ACTION_DONE;
+        if (status != RUN_ACTION_DONE) {
+            return ERR_FAIL(&p->message, status,
+                            "the user %s is not ready; correct the cause above, "
+                            "and repeat the command",
+                            p->login.user);
+        }
+    }
+    return RUN_ACTION_DONE;
+}
+
+static int provision(struct provision *p)
+{
+    const struct options *o = p->options;
+    if (parse_arguments(p) != ERR_NONE || locate_files(p) != ERR_NONE ||
+        read_connection(p) != ERR_NONE) {
+        return RUN_ACTION_USAGE;
+    }
+    int status = read_cluster(p);
+    if (status == RUN_ACTION_DONE && !o->dry_run && write_files(p) != ERR_NONE) {
+        return RUN_ACTION_FAILED;
+    }
+    status = status == RUN_ACTION_DONE ? run_steps(p) : status;
+    if (status != RUN_ACTION_DONE) {
+        return status;
+    }
+    if (o->dry_run) {
+        err_set(&p->message, "Dry run: nothing was changed.");
+        return status;
+    }
+    if (!can_log_in(p)) {
+        err_wrap(&p->message, "the user and its ACLs exist, but a login with %s fails",
+                 p->java_path);
+        return RUN_ACTION_FAILED;
+    }
+    err_set(&p->message, "%s can log in with %s.properties (Java) or %s.kcat (librdkafka).",
+            p->login.user, p->login.user, p->login.user);
+    return status;
+}
+
+int user_provision_run(const struct options *o)
+{
+    struct provision p = {.options = o};
+    int status = provision(&p);
+    arena_free(&p.arena);
+    return action_steps_finish(o, status, p.message.text);
+}

@@ -1,0 +1,33 @@
+/* Issues and checks the certificates of `cluster init`. All keys and certificates are PEM text, and
+ * the results are in `arena`. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+enum { CERTIFICATE_NODE_DAYS = 730 };
+
+struct certificate_authority {
+    const char *certificate;
+    const char *key;
+};
+
+/* Creates a CA that is valid for twenty years. */
+enum err certificates_create_authority(const char *cluster_id, struct arena *arena,
+                                       struct certificate_authority *out, struct err_text *text);
+/* Sets *keystore to a new key and its certificate for `host`, a name or an IP address. The subject
+ * depends only on the node's id, so a reload accepts a renewed certificate. Returns ERR_INVALID if
+ * the CA's key or certificate is unreadable. */
+enum err certificates_issue(const struct certificate_authority *ca, int32_t node_id,
+                            const char *host, struct arena *arena, const char **keystore,
+                            struct err_text *text);
+
+struct checked_certificates {
+    /* Both stores without anything but their certificates and the node's key. */
+    const char *keystore;
+    const char *truststore;
+    int days_left;
+};
+/* Returns ERR_INVALID unless a peer with `truststore` would now accept `keystore` from `host`. */
+enum err certificates_check(const char *keystore, const char *truststore, const char *host,
+                            struct arena *arena, struct checked_certificates *out,
+                            struct err_text *text);

@@ -1,0 +1,51 @@
+/* The directory of `cluster init` (broker/docs/setup.md lists its files).
+ *
+ * Happy path: lock the directory -> read cluster.json -> apply the request -> prepare every file in
+ * memory -> write those that differ, and cluster.json last.
+ *
+ * Failure modes: an error before the writing changes nothing. An interrupted change of an existing
+ * cluster can be repeated. A first run that was interrupted leaves a directory without
+ * cluster.json, which is refused, because that is also how a directory with a lost cluster.json
+ * looks. */
+#pragma once
+
+#include "console/provision/cluster_layout.h"
+
+#define CLUSTER_DIR_ADMIN_FILE "admin.properties"
+
+struct cluster_dir_request {
+    const char *path;
+    struct layout_request layout;
+    const char *certificates; /* a directory with the operator's certificates, or NULL */
+    bool renews;
+};
+
+struct cluster_dir_file {
+    const char *path;
+    const char *contents; /* NULL to remove the file, or the directory if it is empty */
+    bool is_secret;
+    int32_t node_id; /* of the node whose directory has it, or -1 */
+    bool is_changed;
+};
+
+/* Start with a zeroed struct. All strings are in `arena`. */
+struct cluster_dir {
+    struct arena arena;
+    const char *path; /* absolute */
+    struct cluster_layout before;
+    struct cluster_layout after;
+    struct cluster_dir_file *files;
+    size_t file_count;
+    size_t file_capacity;
+    struct bytes warnings;  /* lines for the operator */
+    const char *truststore; /* the text of ca.pem after the change */
+    bool is_locked;
+    int lock_fd;
+};
+
+/* Prepares the files, and changes nothing. Returns ERR_INVALID for a wrong request. */
+enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_request *request,
+                             struct err_text *text);
+/* Writes the prepared files, and sets their `is_changed`. */
+enum err cluster_dir_write(struct cluster_dir *dir, struct err_text *text);
+void cluster_dir_free(struct cluster_dir *dir);

@@ -1,0 +1,180 @@
+/* Clients log in with SCRAM. Nodes use PLAIN inside TLS, on listeners of their own, because that
+ * login does not depend on the metadata: it works before a quorum exists and after its loss, no
+ * admin request can break it, and Apache Kafka's controllers support it too. */
+#include "console/provision/node_settings.h"
+
+#include "common/base/node_files.h"
+#include "common/sasl/scram.h"
+#include "console/provision/host_name.h"
+
+static const char *const listener_names[] = {
+    [LAYOUT_CLIENTS] = "CLIENTS", [LAYOUT_CONTROLLER] = "CONTROLLER", [LAYOUT_BROKERS] = "BROKERS"};
+
+struct writer {
+    const struct cluster_layout *layout;
+    const struct layout_node *node;
+    struct arena *arena;
+    struct bytes *out;
+};
+
+bool node_settings_is_reserved(const char *setting)
+{
+    static const char *const reserved[] = {"cluster.id=",
+                                           "node.id=",
+                                           "broker.id=",
+                                           "process.roles=",
+                                           "broker.rack=",
+                                           "listeners=",
+                                           "advertised.listeners=",
+                                           "log.dir=",
+                                           "log.dirs=",
+                                           "metadata.log.dir=",
+                                           "controller.quorum.voters=",
+                                           "controller.quorum.bootstrap.servers="};
+    return ARRAY_ANY(key, reserved, ARRAY_LENGTH(reserved), starts_with(setting, *key));
+}
+
+/* Omits a setting that the operator gives with --config. */
+static void put(const struct writer *w, const char *key, const char *value)
+{
+    const char *prefix = arena_printf(w->arena, "%s=", key);
+    if (!ARRAY_ANY(own, w->layout->settings, w->layout->setting_count, starts_with(*own, prefix))) {
+        bytes_printf(w->out, "%s = %s\n", key, value);
+    }
+}
+
+static void put_number(const struct writer *w, const char *key, int value)
+{
+    put(w, key, arena_printf(w->arena, "%d", value));
+}
+
+static void put_identity(const struct writer *w)
+{
+    const struct layout_node *node = w->node;
+    put(w, "cluster.id", w->layout->cluster_id);
+    put_number(w, "node.id", node->id);
+    put(w, "process.roles",
+        !node->is_broker      ? "controller"
+        : node->is_controller ? "broker,controller"
+                              : "broker");
+    if (node->rack[0] != '\0') {
+        put(w, "broker.rack", node->rack);
+    }
+    if (node->is_broker) {
+        put(w, "log.dirs", node->data_dirs);
+    }
+    if (strcmp(node->metadata_dir, node->data_dirs) != 0) {
+        put(w, "metadata.log.dir", node->metadata_dir);
+    }
+    put(w, "service.await.in.sync.enable", "true");
+}
+
+static void put_listeners(const struct writer *w, const char *key, bool names_host)
+{
+    LOCAL_BYTES(list);
+    for (enum layout_listener i = 0; i < ARRAY_LENGTH(listener_names); i++) {
+        const char *address = cluster_layout_address(w->layout, w->node, i, w->arena);
+        if (cluster_layout_has_listener(w->node, i)) {
+            bytes_printf(&list, ",%s://%s", listener_names[i],
+                         names_host ? address : strrchr(address, ':'));
+        }
+    }
+    ASSERT(list.size > 0);
+    put(w, key, (const char *)list.data + 1);
+}
+
+static void put_network(const struct writer *w)
+{
+    const char *host = w->node->host;
+    bytes_printf(w->out, "\n# Only the other nodes need to reach CONTROLLER and BROKERS.\n");
+    put_listeners(w, "listeners", host_name_is_address(host) || host_name_is_loopback(host));
+    put_listeners(w, "advertised.listeners", true);
+    put(w, "listener.security.protocol.map",
+        "CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL,BROKERS:SASL_SSL");
+    if (w->node->is_broker) {
+        put(w, "inter.broker.listener.name", listener_names[LAYOUT_BROKERS]);
+    }
+    put(w, "controller.listener.names", listener_names[LAYOUT_CONTROLLER]);
+    put(w, "controller.quorum.bootstrap.servers",
+        cluster_layout_addresses(w->layout, LAYOUT_CONTROLLER, w->arena));
+    if (w->node->is_controller) {
+        put(w, "controller.quorum.auto.join.enable", "true");
+    }
+}
+
+static void put_replication(const struct writer *w)
+{
+    int replicas = MIN(cluster_layout_count_brokers(w->layout), LAYOUT_FULL_REPLICATION);
+    bytes_printf(w->out, "\n");
+    put_number(w, "default.replication.factor", replicas);
+    put_number(w, "min.insync.replicas", replicas == LAYOUT_FULL_REPLICATION ? 2 : 1);
+    if (replicas < LAYOUT_FULL_REPLICATION) {
+        put_number(w, "offsets.topic.replication.factor", replicas);
+        put_number(w, "transaction.state.log.replication.factor", replicas);
+        put_number(w, "transaction.state.log.min.isr", 1);
+        put_number(w, "share.coordinator.state.topic.replication.factor", replicas);
+        put_number(w, "share.coordinator.state.topic.min.isr", 1);
+    }
+}
+
+static void put_security(const struct writer *w)
+{
+    const char *password = w->layout->node_password;
+    const char *login = arena_printf(w->arena,
+                                     "%s required\n    username=\"" LAYOUT_NODE_USER
+                                     "\" password=\"%s\"\n    user_" LAYOUT_NODE_USER "=\"%s\";",
+                                     sasl_mechanisms[SASL_PLAIN].module_class, password, password);
+    bytes_printf(w->out, "\n# Clients log in with SCRAM, and may do only what an ACL allows.\n");
+    put(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_KEYSTORE);
+    put(w, "ssl.truststore.location", NODE_CONFIG_DIR "/" NODE_FILE_TRUSTSTORE);
+    put(w, "sasl.enabled.mechanisms", "SCRAM-SHA-512");
+    put(w, "authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    put(w, "super.users", "User:" LAYOUT_ADMIN_USER ";User:" LAYOUT_NODE_USER);
+    bytes_printf(w->out,
+                 "\n# The nodes' password is not in the metadata, so it works without a quorum.\n");
+    put(w, "sasl.mechanism.controller.protocol", "PLAIN");
+    put(w, "listener.name.controller.sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512");
+    put(w, "listener.name.controller.plain.sasl.jaas.config", login);
+    if (w->node->is_broker) {
+        put(w, "sasl.mechanism.inter.broker.protocol", "PLAIN");
+        put(w, "listener.name.brokers.sasl.enabled.mechanisms", "PLAIN");
+        put(w, "listener.name.brokers.plain.sasl.jaas.config", login);
+    }
+}
+
+const char *node_settings_format(const struct cluster_layout *layout,
+                                 const struct layout_node *node, struct arena *arena)
+{
+    LOCAL_BYTES(text);
+    struct writer w = {layout, node, arena, &text};
+    bytes_printf(&text, "# Written by `barnabas cluster init`. Both that command and `barnabasd "
+                        "setup` keep your edits.\n[broker]\n");
+    put_identity(&w);
+    put_network(&w);
+    put_replication(&w);
+    put_security(&w);
+    FOR_EACH(setting, layout->settings, layout->setting_count) {
+        int key_size = (int)strcspn(*setting, "=");
+        bytes_printf(&text, "%s%.*s = %s\n", setting == layout->settings ? "\n" : "", key_size,
+                     *setting, *setting + key_size + 1);
+    }
+    return arena_strdup(arena, (const char *)text.data);
+}
+
+/* The cluster id is random and unique, which is all that a salt has to be. */
+const char *node_settings_admin_credential(const struct cluster_layout *layout, struct arena *arena)
+{
+    const enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;
+    struct slice salt = {.data = (const uint8_t *)layout->cluster_id,
+                         .size = strlen(layout->cluster_id)};
+    uint8_t salted[SCRAM_KEY_BYTES];
+    LOCAL_BYTES(text);
+    scram_salt_password(mechanism, layout->admin_password, salt, SCRAM_MIN_ITERATIONS, salted);
+    bytes_printf(&text, "%s=[name=" LAYOUT_ADMIN_USER ",iterations=%d,salt=\"",
+                 sasl_mechanism_name(mechanism), SCRAM_MIN_ITERATIONS);
+    scram_append_base64(&text, salt.data, salt.size);
+    bytes_printf(&text, "\",saltedpassword=\"");
+    scram_append_base64(&text, salted, scram_key_size(mechanism));
+    bytes_printf(&text, "\"]\n");
+    return arena_strdup(arena, (const char *)text.data);
+}

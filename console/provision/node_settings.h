@@ -1,0 +1,15 @@
+/* The text of a node's files. The results are in `arena`, and depend only on the arguments. */
+#pragma once
+
+#include "console/provision/cluster_layout.h"
+
+/* Returns the node's broker.ini. */
+const char *node_settings_format(const struct cluster_layout *layout,
+                                 const struct layout_node *node, struct arena *arena);
+/* Returns true if `cluster init` chooses the setting "KEY=VALUE" itself, so that --config must not.
+ */
+bool node_settings_is_reserved(const char *setting);
+/* Returns the administrator's credential for `barnabasd format --add-scram`, without the password.
+ */
+const char *node_settings_admin_credential(const struct cluster_layout *layout,
+                                           struct arena *arena);

@@ -1,0 +1,237 @@
+"""`barnabas cluster init`, `barnabasd setup --prefix` and the later life of such a cluster, on loopback addresses.
+
+tests/service/test_cluster_of_hosts.py does the same with systemd and the packages.
+"""
+import json
+import os
+import random
+import shutil
+import signal
+import socket
+import ssl
+import stat
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, free_ports, wait_for
+from tests.support.programs import BARNABAS, BARNABASD
+
+pytestmark = pytest.mark.needs('kcat', 'openssl')
+
+
+class Site:
+    """A working directory with the cluster's directory `prod`, and one prefix for each host."""
+
+    def __init__(self, root):
+        self.root, self.nodes = root, {}
+        self.network = '127.%d.%d.' % (random.randrange(1, 255), random.randrange(255))
+        self.port = free_ports(1)[0]  # No other test uses these addresses, so the next two ports are free on them too.
+        self.environment = dict(os.environ, XDG_CONFIG_HOME=str(root / 'config'), XDG_STATE_HOME=str(root / 'state'))
+
+    def host(self, number):
+        return self.network + str(number)
+
+    def run(self, *command, status=0, data=''):
+        done = subprocess.run([str(word) for word in command], cwd=self.root, env=self.environment, input=data, capture_output=True,
+                              text=True, timeout=300)
+        assert done.returncode == status, done.stdout + done.stderr
+        return done.stdout + (done.stderr if status != 0 else '')
+
+    def init(self, *arguments, status=0):
+        """A number among the arguments stands for that host."""
+        words = [self.host(word) if isinstance(word, int) else word for word in arguments]
+        return self.run(BARNABAS, 'cluster', 'init', *words, '--out', 'prod', '--port', self.port, status=status)
+
+    def setup(self, number, *options, prefix=None, status=0):
+        return self.run(BARNABASD, 'setup', 'prod/' + self.host(number), '--prefix', prefix or 'node%d' % number, *options, status=status)
+
+    def console(self, *arguments, **options):
+        return self.run(BARNABAS, '--timeout', '60', *arguments, **options)
+
+    def start(self, *numbers):
+        for number in numbers:
+            node = self.nodes[number] = Broker()
+            node.config_file = str(self.root / ('node%d/broker.ini' % number))
+            node.start(wait=False)
+        for number in numbers:
+            self.nodes[number].wait_ready()
+        self.await_health()
+
+    def await_health(self):
+        self.console('cluster', 'check', '--wait')
+
+    def create(self, *arguments, nodes):
+        settings = *KAFKA_TIMEOUTS, ANY_DISK_USAGE, 'offsets.topic.num.partitions=1', 'group.initial.rebalance.delay.ms=0'
+        self.init(*arguments, *('--config=' + setting for setting in settings))
+        for number in nodes:
+            self.setup(number)
+        self.start(*nodes)
+
+    def voters(self):
+        return sorted(voter['node'] for voter in json.loads(self.console('quorum', 'describe', '--format', 'json'))['voters'])
+
+    def read(self, user='admin'):
+        return self.run('kcat', '-F', 'prod/admin.kcat' if user == 'admin' else user + '.kcat', '-C', '-t', 'orders', '-e', '-q',
+                        '-Xfetch.wait.max.ms=50')
+
+    def files(self, *folders):
+        return {path: (path.read_bytes(), path.stat().st_mtime_ns) for folder in folders for path in (self.root / folder).rglob('*')
+                if path.is_file()}
+
+    def served_certificate(self, number):
+        return ssl.get_server_certificate((self.host(number), self.port))
+
+
+@pytest.fixture
+def site(tmp_path):
+    return Site(tmp_path)
+
+
+def test_both_commands_can_be_repeated_and_keep_edits(site):
+    assert 'Open TCP port %d for clients' % site.port in site.init(1, 2, 3)
+    site.setup(1)
+    for path in site.root / 'prod' / site.host(1) / 'broker.ini', site.root / 'node1/broker.ini':
+        path.write_text(path.read_text() + 'log.retention.%s = 5\n' % ('hours' if 'prod' in path.parts else 'bytes'))
+    site.setup(1)
+    before = site.files('prod', 'node1', 'config')
+    assert 'nothing was changed' in site.init(1, 2, 3)
+    assert 'nothing was changed' in site.setup(1)
+    assert site.files('prod', 'node1', 'config') == before
+
+    site.init('--config', 'num.partitions=7')
+    site.setup(1)
+    lines = (site.root / 'node1/broker.ini').read_text().splitlines()
+    assert {'log.retention.hours = 5', 'log.retention.bytes = 5', 'num.partitions = 7', 'min.insync.replicas = 2'} <= set(lines)
+
+
+def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
+    output = site.init(1) + site.setup(1)
+    layout = json.loads((site.root / 'prod/cluster.json').read_text())
+    secrets = [layout['admin_password'].encode(), layout['node_password'].encode(), b'PRIVATE KEY']
+    ca_key = (site.root / 'prod/ca.key').read_bytes()
+    assert not any(secret in output.encode() for secret in secrets)
+    for path, (contents, _) in site.files('.').items():
+        assert not any(secret in contents for secret in secrets) or stat.S_IMODE(path.stat().st_mode) == 0o600, path
+        assert path.name == 'ca.key' or ca_key not in contents
+    assert secrets[0] not in b''.join(contents for contents, _ in site.files('node1').values())
+
+
+@pytest.mark.parametrize('arguments, message', [
+    ([1, 1], 'given twice'),
+    ([1, 'example.org'], 'cannot reach each other'),
+    (['../etc'], '../etc'),
+    ([1, 2, '--racks', 'a'], 'has none for'),
+    ([1, '--racks', 'a,b'], 'more racks'),
+    ([1, '--data-dirs', 'data'], 'absolute path'),
+    ([1, '--data-dirs', '/srv/a,/srv/a/b'], 'overlap'),
+    ([1, '--config', 'node.id=7'], 'follows from the hosts'),
+    ([1, '--certificates', 'missing'], 'missing'),
+    (['--renew'], 'has no cluster to change'),
+])
+def test_a_wrong_argument_writes_nothing(site, arguments, message):
+    assert message in site.init(*arguments, status=2)
+    assert site.files('.') == {}
+
+
+def test_setup_refuses_what_is_not_this_node(site):
+    site.init(1, 2)
+    site.setup(1)
+    before = site.files('node1')
+    assert 'holds the data of node 1, but these are the files of node 2' in site.setup(2, prefix='node1', status=3)
+    with socket.create_server((site.host(1), site.port + 1)):
+        assert 'is in use' in site.setup(1, status=3)
+    shutil.copy(site.root / 'prod' / site.host(2) / 'node.pem', site.root / 'prod' / site.host(1))
+    assert site.host(1) in site.setup(1, status=2)
+    shutil.move(site.root / 'prod', site.root / 'former')
+    site.init(1)
+    assert 'holds the data of cluster' in site.setup(1, status=3)
+    assert site.files('node1') == before
+
+
+def test_a_missing_disk_is_not_formatted(site):
+    first, second = site.root / 'disk1', site.root / 'disk2'
+    first.mkdir()
+    site.init(1, '--data-dirs', '%s/logs,%s/logs' % (first, second))
+    assert 'parent directory of %s/logs does not exist' % second in site.setup(1, status=1)
+    assert not (site.root / 'node1').exists()
+    second.mkdir()
+    site.setup(1)
+    shutil.rmtree(second / 'logs')
+    assert '--new-disk %s/logs' % second in site.setup(1, status=1)
+    assert not (second / 'logs').exists()
+    assert 'formatted %s/logs' % second in site.setup(1, '--new-disk', second / 'logs')
+    shutil.rmtree(site.root / 'node1/data')
+    assert 'nothing was changed' in site.setup(1, status=1)
+
+
+def test_a_company_certificate_must_name_its_host(site):
+    def issue(name, *options):
+        site.run('openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-subj', '/CN=' + name,
+                 '-keyout', 'company/%s.key' % name, '-out', 'company/%s.%s' % (name, 'crt' if options else 'pem'), *options)
+    (site.root / 'company').mkdir()
+    issue('ca')
+    signed = '-CA', 'company/ca.pem', '-CAkey', 'company/ca.key', '-addext', 'basicConstraints=CA:FALSE', '-addext'
+    issue(site.host(1), *signed, 'subjectAltName=IP:' + site.host(2))
+    assert site.host(1) in site.init(1, '--certificates', 'company', status=2)
+    issue(site.host(1), *signed, 'subjectAltName=IP:' + site.host(1))
+    site.create(1, '--certificates', 'company', nodes=[1])
+    assert not (site.root / 'prod/ca.key').exists()
+    assert site.served_certificate(1) == (site.root / 'company' / (site.host(1) + '.crt')).read_text()
+
+
+def test_users_and_certificates_of_a_running_cluster(site):
+    site.create(1, '--controllers', site.host(2), nodes=[1, 2])
+    site.console('topic', 'create', 'orders')
+    site.console('user', 'provision', 'shop', 'write=orders')
+    site.console('user', 'provision', 'billing', 'read=orders')
+    site.run('kcat', '-F', 'shop.kcat', '-P', '-t', 'orders', data='one\n')
+    assert 'authorization failed' in site.run('kcat', '-F', 'billing.kcat', '-P', '-t', 'orders', data='two\n', status=1)
+    assert site.read('billing') == 'one\n'
+    password_file = (site.root / 'billing.properties').read_text()
+    site.console('user', 'provision', 'billing', 'write=orders')
+    assert (site.root / 'billing.properties').read_text() == password_file
+    (site.root / 'shop.properties').unlink()
+    assert 'the user shop exists' in site.console('user', 'provision', 'shop', status=1)
+
+    before = site.served_certificate(1)
+    site.init('--renew')
+    assert 'restart' not in site.setup(1)
+    site.nodes[1].process.send_signal(signal.SIGHUP)
+    wait_for('the new certificate', lambda: site.served_certificate(1) != before)
+
+    password = json.loads((site.root / 'prod/cluster.json').read_text())['admin_password']
+    as_node = '--command-config', 'prod/node.properties'
+    site.console(*as_node, 'user', 'delete', 'admin', '--confirm', 'admin')
+    site.console(*as_node, 'user', 'create', 'admin', 'scram-sha-512', data=password + '\n')
+    site.await_health()
+    assert site.read() == 'one\n'
+
+
+@pytest.mark.slow
+def test_nodes_are_added_replaced_and_retired(site):
+    site.create(1, 2, 3, nodes=[1, 2, 3])
+    assert site.voters() == [1, 2, 3]
+    site.console('topic', 'create', 'orders')
+    site.run('kcat', '-F', 'prod/admin.kcat', '-P', '-t', 'orders', data='one\n')
+
+    site.nodes[2].kill9()
+    site.init(12, '--replace-host', 2)
+    site.setup(12)
+    site.start(12)
+    assert site.host(12) in site.console('quorum', 'describe', '--format', 'json')
+    site.init(4)
+    site.setup(4)
+    site.start(4)
+
+    assert 'requires --confirm 3' in site.console('broker', 'retire', '3', status=1)
+    site.console('broker', 'retire', '3', '--confirm', '3', '--exec', 'kill %d # {id}' % site.nodes[3].process.pid)
+    assert site.nodes[3].process.wait(60) == 0
+    assert site.voters() == [1, 2]
+    assert [row['broker'] for row in json.loads(site.console('broker', 'list', '--sample', '0', '--format', 'json'))] == [1, 2, 4]
+    assert 'not registered' in site.console('quorum', 'unregister', '3', '--confirm', '3', status=1).lower().replace('_', ' ')
+    assert 'cannot be undone' in site.console('change', 'undo', 'last', status=1)
+    site.init('--remove-host', 3)
+    assert not Path(site.root, 'prod', site.host(3)).exists()
+    assert site.read() == 'one\n'
