@@ -27,6 +27,7 @@
 #   memory       ten minutes of tiering, replay and 1,000 clients in a cgroup of 128 MiB (needs root)
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
+#   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
 #   arm64        the unit tests, cross-built for arm64, under qemu-user (needs root)
 #   soak         all features under random faults, checking for lost records and resource leaks
@@ -65,7 +66,7 @@ run_suite() (
     sim) build clang --target sim && build release ;;
     exhaustive) build asan && build release ;;
     interop) build asan --target test_programs && markers=interop ;;
-    clang | image | debian | arm64) ;; # These tests make their own builds.
+    clang | image | hosts | debian | arm64) ;; # These tests make their own builds.
     memory | overload) build release && export TMPDIR=${TMPDIR:-/var/tmp} ;; # /tmp is often in memory.
     *) build release ;;
     esac
@@ -81,7 +82,7 @@ for suite in "$@"; do
     fi
 done
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (disaster|interop|kafka-tests|soak)\  ]]; then
+if [[ " $* " =~ \ (disaster|hosts|interop|kafka-tests|soak)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 [[ " $* " != *" incidents "* ]] || packages_need nftables || exit 2

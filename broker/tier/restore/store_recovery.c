@@ -87,7 +87,7 @@ static void finish_loading(struct partition_restore *r)
     } else if (r->recovery->phase == PHASE_LOADING) {
         recovery_log_line(r, LOGGER_WARN,
                           "loaded the records below offset %lld from the object store; any later "
-                          "ones are lost",
+                          "ones are lost unless a running replica has them",
                           (long long)log_end(log));
     }
     end_recovery(r);
