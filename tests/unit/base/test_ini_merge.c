@@ -1,6 +1,7 @@
 /* The expected results are those of common/base/ini_merge.h. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
