@@ -225,7 +225,7 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
 {
     const struct replica *replica = recovery->replica;
     bool unfenced = is_unfenced(replica, peer->id);
-    if (!is_unanswered(replica, peer) || (accepts_loss(replica) && !unfenced)) {
+    if (!is_unanswered(replica, peer) || (was_elected_uncleanly(replica) && !unfenced)) {
         return false;
     }
     if (peer->state == PEER_OPENING && unfenced &&
