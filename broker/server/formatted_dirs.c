@@ -10,6 +10,7 @@
 #include "broker/server/cluster_id.h"
 #include "broker/server/server_internal.h"
 
+#define PATH_KEY       "directory="
 #define CLUSTER_ID_KEY "\ncluster.id="
 
 enum { FILE_MAX_BYTES = 1 << 20 };
@@ -44,7 +45,7 @@ void formatted_dirs_append_path(struct bytes *out, const char *path)
     while (length > 1 && path[length - 1] == '/') {
         length--;
     }
-    bytes_printf(out, "\ndirectory=%.*s\n", (int)length, path);
+    bytes_printf(out, "\n" PATH_KEY "%.*s\n", (int)length, path);
 }
 
 bool formatted_dirs_has_path(const char *content, const char *path)
@@ -52,6 +53,17 @@ bool formatted_dirs_has_path(const char *content, const char *path)
     LOCAL_BYTES(line);
     formatted_dirs_append_path(&line, path);
     return strstr(content, (const char *)line.data) != NULL;
+}
+
+const char *formatted_dirs_next_path(char **rest)
+{
+    while (*rest != NULL) {
+        const char *line = strsep(rest, "\n");
+        if (starts_with(line, PATH_KEY)) {
+            return line + strlen(PATH_KEY);
+        }
+    }
+    return NULL;
 }
 
 bool formatted_dirs_parse_cluster_id(const char *content, char cluster_id[64])

@@ -23,5 +23,7 @@ void formatted_dirs_free(struct broker *broker);
 void formatted_dirs_append_header(struct bytes *out, const char *cluster_id);
 void formatted_dirs_append_path(struct bytes *out, const char *path);
 bool formatted_dirs_has_path(const char *content, const char *path);
+/* Returns the next path in *rest, which it changes, or NULL at the end. *rest may be NULL. */
+const char *formatted_dirs_next_path(char **rest);
 /* Returns false if `content` has no header. */
 bool formatted_dirs_parse_cluster_id(const char *content, char cluster_id[64]);

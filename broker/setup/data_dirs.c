@@ -83,10 +83,36 @@ static bool was_in_use(const struct setup *setup, const struct setup_dir *dir)
            formatted_dirs_has_path(setup->state, dir->facts.path);
 }
 
+/* Outdated files could otherwise take a disk, and with it replicas, away from the node. */
+static enum err check_omitted_dirs(struct setup *setup)
+{
+    char *rest = arena_strdup_or_null(&setup->arena, setup->state);
+    for (const char *path; (path = formatted_dirs_next_path(&rest)) != NULL;) {
+        const char *resolved = host_resolve_path(&setup->arena, path);
+        struct dir_facts omitted = {.path = path};
+        if (ARRAY_ANY(dir, setup->dirs, setup->dir_count,
+                      strcmp(host_resolve_path(&setup->arena, dir->facts.path), resolved) == 0)) {
+            continue;
+        }
+        host_survey_dir(setup->fs, &setup->arena, &omitted);
+        if (omitted.content == DIR_CONTENT_FORMATTED &&
+            strcmp(omitted.meta.cluster_id, setup->settings->cluster_id) == 0) {
+            return SETUP_FAIL(setup, ERR_EXISTS,
+                              "the node has data in %s, which these settings omit: copy the host's "
+                              "current files. To give the directory up, empty it first",
+                              path);
+        }
+    }
+    return ERR_NONE;
+}
+
 enum broker_exit data_dirs_check(struct setup *setup)
 {
     if (survey_dirs(setup) != ERR_NONE || mark_new_disks(setup) != ERR_NONE) {
         return BROKER_EXIT_USAGE;
+    }
+    if (check_omitted_dirs(setup) != ERR_NONE) {
+        return BROKER_EXIT_REFUSED;
     }
     struct log_dir_meta node = {.node_id = setup->settings->node_id};
     snprintf(node.cluster_id, sizeof node.cluster_id, "%s", setup->settings->cluster_id);

@@ -84,11 +84,9 @@ static enum err plan_config(struct setup *setup)
     const char *previous = NULL;
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, NODE_FILE_CONFIG, &current));
     RETURN_IF_ERROR(read_text(setup, setup->config_dir, copy_name, &previous));
-    if (current == NULL || strcmp(current, config->contents) == 0) {
-        return ERR_NONE;
-    }
-    if (previous == NULL || strstr(current, "\ncluster.id") == NULL) {
-        setup->replaced_config = current;
+    setup->replaces_foreign_files =
+        previous == NULL || (current != NULL && strstr(current, "\ncluster.id") == NULL);
+    if (current == NULL || setup->replaces_foreign_files) {
         return ERR_NONE;
     }
     LOCAL_BYTES(merged);
@@ -144,9 +142,10 @@ static enum err check_settings(struct setup *setup, bool *has_all_secrets)
     bool is_valid = report.totals[CONFIG_ERROR] + report.totals[CONFIG_INSECURE] == 0;
     config_report_free(&report);
     if (!is_valid) {
-        return SETUP_FAIL(setup, ERR_INVALID, "correct these settings in %s/%s or in %s",
-                          setup->options->source, NODE_FILE_CONFIG,
-                          setup->files[SETUP_CONFIG].path);
+        return SETUP_FAIL(
+            setup, ERR_INVALID,
+            "correct these settings in %s/%s or in %s, or with `barnabas cluster init --config`",
+            setup->options->source, NODE_FILE_CONFIG, setup->files[SETUP_CONFIG].path);
     }
     if (setup->settings->cluster_id[0] == '\0') {
         return SETUP_FAIL(setup, ERR_INVALID,
@@ -168,6 +167,11 @@ static void compare_with_installed(struct setup *setup, const struct env_tls_con
         !net_tls_can_replace(installed, planned, allowed, &why)) {
         setup->restart_reason = arena_strdup(&setup->arena, why.text);
     }
+    struct net_tls_validity before;
+    struct net_tls_validity after;
+    setup->has_older_certificate |= installed != NULL && net_tls_validity(installed, &before) &&
+                                    net_tls_validity(planned, &after) &&
+                                    after.days_left < before.days_left;
     net_tls_free(installed);
 }
 
@@ -224,16 +228,20 @@ enum broker_exit node_config_load(struct setup *setup)
     return load(setup) == ERR_NONE ? BROKER_EXIT_OK : BROKER_EXIT_USAGE;
 }
 
-static enum err keep_replaced_config(struct setup *setup)
+static enum err keep_foreign_file(struct setup *setup, const struct setup_file *file)
 {
-    const char *config_path = setup->files[SETUP_CONFIG].path;
-    const char *path = arena_printf(&setup->arena, "%s.before-setup", config_path);
-    for (int number = 2; access(path, F_OK) == 0; number++) {
-        path = arena_printf(&setup->arena, "%s.before-setup.%d", config_path, number);
+    const char *current = NULL;
+    RETURN_IF_ERROR(read_text(setup, setup->config_dir, strrchr(file->path, '/') + 1, &current));
+    if (current == NULL || strcmp(current, file->contents) == 0) {
+        return ERR_NONE;
     }
-    RETURN_IF_ERROR(file_update(path, setup->replaced_config, file_access_own(0600),
-                                &setup->is_changed, &setup->error));
-    printf("kept the previous settings as %s\n", path);
+    const char *path = arena_printf(&setup->arena, "%s.before-setup", file->path);
+    for (int number = 2; access(path, F_OK) == 0; number++) {
+        path = arena_printf(&setup->arena, "%s.before-setup.%d", file->path, number);
+    }
+    RETURN_IF_ERROR(
+        file_update(path, current, file_access_own(0600), &setup->is_changed, &setup->error));
+    printf("kept the previous file as %s\n", path);
     return ERR_NONE;
 }
 
@@ -241,8 +249,8 @@ static enum err install(struct setup *setup)
 {
     RETURN_IF_ERROR(file_make_directory(
         setup->config_dir, file_access_own(setup->is_service ? 0755 : 0700), &setup->error));
-    if (setup->replaced_config != NULL) {
-        RETURN_IF_ERROR(keep_replaced_config(setup));
+    for (int i = 0; setup->replaces_foreign_files && i < SETUP_FILES; i++) {
+        RETURN_IF_ERROR(keep_foreign_file(setup, &setup->files[i]));
     }
     /* The service may read its files, but not change them. */
     struct file_access secret = file_access_own(setup->is_service ? 0640 : 0600);
@@ -258,6 +266,11 @@ static enum err install(struct setup *setup)
             setup->restart_reason =
                 i == SETUP_CONFIG ? "its settings have changed" : setup->restart_reason;
         }
+    }
+    if (setup->has_older_certificate) {
+        SETUP_WARN("the certificate in %s expires before the one that it has replaced; check that "
+                   "these are the host's current files",
+                   setup->options->source);
     }
     if (setup->overridden_keys != NULL && setup->overridden_keys[0] != '\0') {
         SETUP_WARN("the new settings replace this host's own values of %s",

@@ -38,7 +38,8 @@ struct setup {
     /* The node directory's broker.ini with this host's paths, and where a copy of it is kept. It
      * lets the next run tell the edits on this host from the changes of that file. */
     struct setup_file generated;
-    const char *replaced_config; /* a broker.ini that is not from an earlier run, or NULL */
+    bool replaces_foreign_files; /* The installed files, if any, are not from an earlier run. */
+    bool has_older_certificate;  /* It expires before the installed one. */
     const char *overridden_keys; /* ", KEY" for each edit on this host that is replaced */
     const char *initial_voters;  /* NULL unless the node helps to create the cluster */
     const char *initial_admin;

@@ -31,9 +31,10 @@ struct retirement {
 
 enum err broker_retire_prepare(struct options *o, struct err_text *text)
 {
-    return command_parse_broker(o->words[0], &o->check_broker, text)
-               ? cluster_restart_prepare(o, text)
-               : ERR_INVALID;
+    if (!command_parse_broker(o->words[0], &o->check_broker, text)) {
+        return ERR_INVALID;
+    }
+    return o->restart.command == NULL ? ERR_NONE : restart_command_check(o->restart.command, text);
 }
 
 /* Every running node fetches the metadata log, even if it is fenced. */

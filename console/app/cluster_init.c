@@ -81,9 +81,9 @@ static void print_setup_commands(const struct cluster_dir *dir, const char *give
                                              path_size, given_path, node->host);
             LOCAL_BYTES(quoted);
             advice_quote(&quoted, source);
-            printf("%s  scp -rp %.*s %s%s%s: && ssh %s sudo barnabasd setup %s\n", heading,
-                   (int)quoted.size, (const char *)quoted.data, is_v6 ? "[" : "", node->host,
-                   is_v6 ? "]" : "", node->host, node->host);
+            printf("%s  scp -rp %.*s %s%s%s: && ssh %s 'sudo barnabasd setup %s && rm -r %s'\n",
+                   heading, (int)quoted.size, (const char *)quoted.data, is_v6 ? "[" : "",
+                   node->host, is_v6 ? "]" : "", node->host, node->host, node->host);
             heading = "";
         }
     }
@@ -106,9 +106,11 @@ static void print_next_steps(const struct cluster_dir *dir, const char *context)
     }
     if (!is_new && brokers >= LAYOUT_FULL_REPLICATION &&
         cluster_layout_count_brokers(&dir->before) < LAYOUT_FULL_REPLICATION) {
-        printf("  barnabas -c %s topic set-replicas TOPIC 3    # for each topic\n"
-               "  barnabas -c %s cluster alter-config min.insync.replicas=2\n",
-               context, context);
+        printf("  barnabas -c %s topic set-replicas TOPIC 3    # for each topic\n", context);
+        printf("  barnabas -c %s topic set-replicas __consumer_offsets 3    # likewise "
+               "__transaction_state and __share_group_state, if they exist\n",
+               context);
+        printf("  barnabas -c %s cluster alter-config min.insync.replicas=2\n", context);
     }
     if (is_new) {
         printf("\nKeep %s secret, and back it up: it has the passwords%s.\n", TEXT_SAFE(dir->path),
@@ -159,9 +161,20 @@ static void print_result(const struct options *o, const struct cluster_dir *dir,
 
 enum err cluster_init_prepare(struct options *o, struct err_text *text)
 {
-    err_set(text,
-            "cluster init needs --out DIR, the directory for the cluster's files and secrets");
-    return o->out_dir != NULL ? ERR_NONE : ERR_INVALID;
+    const char *removed = o->init.layout.removed_host;
+    if (o->out_dir == NULL) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "cluster init needs --out DIR, the directory for the cluster's files and "
+                        "secrets");
+    }
+    if (removed != NULL && !str_equal(o->confirm[0], removed)) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "--remove-host deletes the key and the id of %.100s for good: run `barnabas "
+            "broker retire` first, and then add --confirm %.100s",
+            removed, removed);
+    }
+    return ERR_NONE;
 }
 
 int cluster_init_run(const struct options *o)

@@ -25,6 +25,9 @@
 
 enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };
 
+/* The first line of NAME.properties, so that one cluster does not get another's password. */
+#define CLUSTER_LINE "# For the cluster "
+
 struct provision {
     const struct options *options;
     struct arena arena;
@@ -32,6 +35,8 @@ struct provision {
     struct client_login login;
     const char *dir;
     const char *java_path;
+    const char *cluster_id;
+    const char *file_cluster_id; /* NULL unless the file exists and names its cluster. */
     bool has_file;
     bool has_user;
     struct action_step grants[2]; /* for writing and for reading; unused ones have no action */
@@ -93,6 +98,11 @@ static enum err parse_arguments(struct provision *p)
                             *word);
         }
         add_resource(p, kinds[at].grant, kinds[at].type, *word + strlen(kinds[at].prefix));
+    }
+    if ((has_argument(o, "group=") && !has_argument(o, "read=")) ||
+        (has_argument(o, "transactional-id=") && !has_argument(o, "write="))) {
+        return ERR_FAIL(&p->message, ERR_INVALID,
+                        "group= also needs read=TOPIC, and transactional-id= needs write=TOPIC");
     }
     if (has_argument(o, "read=") && !has_argument(o, "group=")) {
         add_resource(p, GRANT_READ, "group", name);
@@ -165,6 +175,10 @@ static enum err locate_files(struct provision *p)
         return ERR_NONE;
     }
     p->has_file = true;
+    if (e == ERR_NONE && starts_with(data, CLUSTER_LINE)) {
+        const char *id = data + strlen(CLUSTER_LINE);
+        p->file_cluster_id = arena_printf(&p->arena, "%.*s", (int)strcspn(id, "\r\n"), id);
+    }
     e = e == ERR_NONE ? properties_read(p->java_path, data, size, take_password, p, &p->message)
                       : e;
     file_wipe(data, size);
@@ -189,11 +203,20 @@ static int read_cluster(struct provision *p)
     }
     const char *principal = arena_printf(&p->arena, SECURITY_USER_PREFIX "%s", p->login.user);
     p->has_user = security_of_principal(m->security.entries[SECURITY_USER], principal).count > 0;
+    p->cluster_id = arena_strdup(&p->arena, text_or(m->cluster_id, ""));
+    bool is_foreign_file =
+        p->has_file && (p->file_cluster_id != NULL ? strcmp(p->file_cluster_id, p->cluster_id) != 0
+                                                   : !p->has_user);
     int status = RUN_ACTION_FAILED;
     if (m->parts[MODEL_USERS].state != MODEL_READ) {
         err_set(
             &p->message, "nothing was changed: %s",
             text_or(security_unavailable(m, SECURITY_USER, TEXT_BUFFER), "cannot list the users"));
+    } else if (is_foreign_file) {
+        err_set(&p->message,
+                "nothing was changed: %.200s was not written for this cluster. Give --out a "
+                "directory for each cluster",
+                p->java_path);
     } else if (p->has_user && !p->has_file) {
         err_set(&p->message,
                 "nothing was changed: the user %s exists, but %.200s does not. Give --out "
@@ -213,7 +236,10 @@ static enum err write_files(struct provision *p)
         const char *path;
         const char *contents;
         mode_t mode;
-    } files[] = {{p->java_path, client_files_format_java(&p->login, &p->arena), 0600},
+    } files[] = {{p->java_path,
+                  arena_printf(&p->arena, CLUSTER_LINE "%s\n%s", p->cluster_id,
+                               client_files_format_java(&p->login, &p->arena)),
+                  0600},
                  {arena_printf(&p->arena, "%s/%s.kcat", p->dir, p->login.user),
                   client_files_format_librdkafka(&p->login, &p->arena), 0600},
                  {p->login.ca_path, p->login.ca_pem, 0644}};
@@ -295,6 +321,10 @@ static int provision(struct provision *p)
         return RUN_ACTION_USAGE;
     }
     int status = read_cluster(p);
+    if (status == RUN_ACTION_DONE && p->has_user && !can_log_in(p)) {
+        err_wrap(&p->message, "nothing was changed: a login with %s fails", p->java_path);
+        return RUN_ACTION_FAILED;
+    }
     if (status == RUN_ACTION_DONE && !o->dry_run && write_files(p) != ERR_NONE) {
         return RUN_ACTION_FAILED;
     }
@@ -306,7 +336,7 @@ static int provision(struct provision *p)
         err_set(&p->message, "Dry run: nothing was changed.");
         return status;
     }
-    if (!can_log_in(p)) {
+    if (!p->has_user && !can_log_in(p)) {
         err_wrap(&p->message, "the user and its ACLs exist, but a login with %s fails",
                  p->java_path);
         return RUN_ACTION_FAILED;

@@ -91,7 +91,11 @@ static enum err apply_settings(struct change *c)
         }
         int at = FIND_INDEX(i, layout->setting_count,
                             strncmp(layout->settings[i], *setting, key_size + 1) == 0);
-        layout->settings[at >= 0 ? (size_t)at : layout->setting_count++] = *setting;
+        if ((*setting)[key_size + 1] != '\0') {
+            layout->settings[at >= 0 ? (size_t)at : layout->setting_count++] = *setting;
+        } else if (at >= 0) {
+            ARRAY_REMOVE(layout->settings, layout->setting_count, (size_t)at, 1);
+        }
     }
     return ERR_NONE;
 }
@@ -194,6 +198,13 @@ static enum err replace_node(struct change *c)
     if (c->request->host_count > 1 || c->request->controllers != NULL) {
         return ERR_FAIL(c->text, ERR_INVALID,
                         "--replace-host takes at most one HOST, the successor");
+    }
+    if (node->is_controller &&
+        cluster_layout_count_controllers(c->layout) < LAYOUT_FULL_REPLICATION) {
+        return ERR_FAIL(c->text, ERR_INVALID,
+                        "--replace-host %s: the other controllers are no majority, so a new node "
+                        "could not join. See \"Recovering from a lost quorum\" in operations.md",
+                        node->host);
     }
     if (c->request->host_count == 1) {
         RETURN_IF_ERROR(host_name_parse(c->request->hosts[0], c->arena, &host, c->text));

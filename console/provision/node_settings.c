@@ -72,7 +72,8 @@ static void put_identity(const struct writer *w)
 static void put_listeners(const struct writer *w, const char *key, bool names_host)
 {
     LOCAL_BYTES(list);
-    for (enum layout_listener i = 0; i < ARRAY_LENGTH(listener_names); i++) {
+    /* A dedicated controller logs in at a broker's first listener, so that must be BROKERS. */
+    for (enum layout_listener i = ARRAY_LENGTH(listener_names); i-- > 0;) {
         const char *address = cluster_layout_address(w->layout, w->node, i, w->arena);
         if (cluster_layout_has_listener(w->node, i)) {
             bytes_printf(&list, ",%s://%s", listener_names[i],

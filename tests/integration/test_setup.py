@@ -104,6 +104,24 @@ def test_both_commands_can_be_repeated_and_keep_edits(site):
     site.setup(1)
     lines = (site.root / 'node1/broker.ini').read_text().splitlines()
     assert {'log.retention.hours = 5', 'log.retention.bytes = 5', 'num.partitions = 7', 'min.insync.replicas = 2'} <= set(lines)
+    site.init('--config', 'num.partitions=')
+    site.setup(1)
+    assert 'num.partitions' not in (site.root / 'node1/broker.ini').read_text()
+
+
+def test_files_that_are_not_from_setup_are_kept(site):
+    site.init(1)
+    (site.root / 'node1').mkdir()
+    for name in 'broker.ini', 'node.pem':
+        (site.root / 'node1' / name).write_text('mine')
+    site.setup(1)
+    assert {path.name for path in (site.root / 'node1').glob('*.before-setup') if path.read_text() == 'mine'} == {
+        'broker.ini.before-setup', 'node.pem.before-setup'}
+
+
+def test_a_controller_that_the_quorum_needs_is_not_replaced(site):
+    site.init(1, 2)
+    assert 'no majority' in site.init('--replace-host', 1, status=2)
 
 
 def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
@@ -162,6 +180,11 @@ def test_a_missing_disk_is_not_formatted(site):
     assert '--new-disk %s/logs' % second in site.setup(1, status=1)
     assert not (second / 'logs').exists()
     assert 'formatted %s/logs' % second in site.setup(1, '--new-disk', second / 'logs')
+    config = site.root / 'prod' / site.host(1) / 'broker.ini'
+    current = config.read_text()
+    config.write_text(current.replace(',%s/logs' % second, ''))
+    assert 'has data in %s/logs, which these settings omit' % second in site.setup(1, status=3)
+    config.write_text(current)
     shutil.rmtree(site.root / 'node1/data')
     assert 'nothing was changed' in site.setup(1, status=1)
 
@@ -192,6 +215,9 @@ def test_users_and_certificates_of_a_running_cluster(site):
     password_file = (site.root / 'billing.properties').read_text()
     site.console('user', 'provision', 'billing', 'write=orders')
     assert (site.root / 'billing.properties').read_text() == password_file
+    assert not any('log in' in node.log() or 'authentication failed' in node.log() for node in site.nodes.values())
+    (site.root / 'other.properties').write_text(password_file.replace('billing', 'other').replace('the cluster ', 'the cluster x'))
+    assert 'not written for this cluster' in site.console('user', 'provision', 'other', status=1)
     (site.root / 'shop.properties').unlink()
     assert 'the user shop exists' in site.console('user', 'provision', 'shop', status=1)
 
@@ -232,6 +258,7 @@ def test_nodes_are_added_replaced_and_retired(site):
     assert [row['broker'] for row in json.loads(site.console('broker', 'list', '--sample', '0', '--format', 'json'))] == [1, 2, 4]
     assert 'not registered' in site.console('quorum', 'unregister', '3', '--confirm', '3', status=1).lower().replace('_', ' ')
     assert 'cannot be undone' in site.console('change', 'undo', 'last', status=1)
-    site.init('--remove-host', 3)
+    assert 'add --confirm' in site.init('--remove-host', 3, status=2)
+    site.init('--remove-host', 3, '--confirm', 3)
     assert not Path(site.root, 'prod', site.host(3)).exists()
     assert site.read() == 'one\n'
