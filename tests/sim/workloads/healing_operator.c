@@ -9,6 +9,7 @@
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/stored_tables.h"
+#include "broker/replica/replica.h"
 #include "common/base/mem.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/alter_self_healing.h"
@@ -299,6 +300,17 @@ static int32_t find_dead_destination(const struct simulation *run,
                : -1;
 }
 
+/* Such a partition is offline, and the stopped destination may have the only copy of its records.
+ * A cancellation would delete that copy. */
+static bool is_awaited_by_empty_leader(const struct simulation *run,
+                                       const struct image_topic *topic,
+                                       const struct image_partition *partition)
+{
+    const struct replica *leader = server_find_replica(&run->servers[partition->leader - 1],
+                                                       topic->name, partition->partition);
+    return leader != NULL && replica_awaits_stopped_broker(leader);
+}
+
 /* An operator's reassignment may wait for a lost replica. Self-healing must leave it alone, unless
  * its destination is drained: the cluster then converges only if the drain cancels it. */
 static bool redirect_if_stuck(void *ctx, const struct image_topic *topic,
@@ -319,6 +331,9 @@ static bool redirect_if_stuck(void *ctx, const struct image_topic *topic,
                                    partition->partition)) {
         int32_t id = find_dead_destination(run, partition);
         if (id > 0 && stored_table_has_drain(checker_committed_image(run->checker), id)) {
+            if (exempt(EXEMPT_STUCK_PARTITION, is_awaited_by_empty_leader(run, topic, partition))) {
+                return true;
+            }
             err_set(&run->healing->pending,
                     "the drain of broker %d has not cancelled the reassignment of %s-%d", id,
                     topic->name, partition->partition);
