@@ -148,8 +148,7 @@ static const struct command_row {
     {"", "barnabasd [--config FILE] [OPTION]...",
      "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
     {"setup", "barnabasd setup [OPTION]... DIR/HOST",
-     "install, format and start the node that `barnabas cluster init` has prepared for this host; "
-     "repeat it to apply new certificates",
+     "install, format and start the node that `barnabas cluster init` has prepared for this host",
      setup_options, "0123", offsetof(struct options, is_setup), "node directory"},
     {"format", "barnabasd format [--config FILE] [OPTION]...",
      "format empty log directories and exit (a first start also formats them)", format_options,

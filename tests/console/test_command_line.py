@@ -189,7 +189,7 @@ class CommandLine(unittest.TestCase):
                                                  env=dict(self.env, ZDOTDIR=self.home)), '_barnabas\n')
 
     def test_bash_completion(self):
-        for line, expected in (('to', 'topic token'), ('topic del', 'delete'), ('change co', 'continue'), ('broker re', 'return-leaders'), ('topic create t --replic', '--replication-factor'),
+        for line, expected in (('to', 'topic token'), ('topic del', 'delete'), ('change co', 'continue'), ('broker re', 'return-leaders retire'), ('topic create t --replic', '--replication-factor'),
                                ('broker drain --replic', ''), ('--format j', 'json'), ('group reset billing e', 'earliest')):
             self.assertEqual(self.complete(line), expected)
         self.cluster.kcat('-G', 'team:audit', '-X', 'auto.offset.reset=earliest', '-e', 'orders')

@@ -109,7 +109,7 @@ class Guide(unittest.TestCase):
         self.step(CREATE, 3, added)
         self.step('Adding a broker', 3, added)
         self.assertIn(4, self.brokers_of('orders'))
-        self.step('Removing a broker', 1, first, {'ssh {host} sudo systemctl disable --now barnabasd': 'kill %d # {id}' % added.process.pid})
+        self.step('Removing a broker', 1, first, {'ssh {host} systemctl disable --now barnabasd': 'kill %d # {id}' % added.process.pid})
         self.assertEqual(added.process.wait(60), 0)
         self.assertEqual(self.brokers_of('orders'), {1, 2, 3})
 

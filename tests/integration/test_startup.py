@@ -32,12 +32,13 @@ class Arguments(unittest.TestCase):
             self.assertIn(word, text)
 
     def test_each_command_has_its_own_help(self):
-        own = {'': '--check-config', 'format': '--standalone', 'recover-quorum': '--survivors', 'dump-log': '--deep-iteration', 'verify': 'DIR...'}
+        own = {'': '--check-config', 'format': '--standalone', 'recover-quorum': '--survivors', 'dump-log': '--deep-iteration', 'verify': 'DIR...',
+               'setup': '--new-disk'}
         manual = run('--help=man').stdout.replace('\\', '')
         for command, word in own.items():
             text = run(*command.split(), '--help').stdout
             self.assertEqual([other for other in own.values() if other in text], [word])
-            self.assertEqual('--config' in text, command not in ('dump-log', 'verify'))
+            self.assertEqual('--config' in text, command not in ('dump-log', 'verify', 'setup'))
             self.assertLessEqual(len(text.splitlines()), 45, command)
             self.assertLessEqual(max(map(len, text.splitlines())), 80, command)
             self.assertIn(word, manual)

@@ -87,7 +87,7 @@ public class SettingsTable {
         // Kafka has no write-ahead journal.
         intend("extra", "log.journal.bytes");
         // Kafka never formats a log directory at startup.
-        intend("extra", "log.dirs.auto.format.enable", "log.dirs.state.file");
+        intend("extra", "log.dirs.auto.format.enable", "log.dirs.state.file", "service.await.in.sync.enable");
         // Kafka does not detect hung disks.
         intend("extra", "log.dir.hang.timeout.ms");
         // Kafka does not limit the number of delegation tokens.
