@@ -110,7 +110,8 @@ class Status(unittest.TestCase):
         new.run('backup restore orders --source a/ --no-groups')
         self.assertEqual(len(new.read('orders')), 10)
 
-    @pytest.mark.slow
+    @pytest.mark.long
+    @pytest.mark.upgrade
     def test_descriptions_stay_plain_until_an_upgrade_is_final(self):
         cluster = self.start(*ENCRYPTION)
         node = cluster.broker(1)

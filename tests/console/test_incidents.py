@@ -290,6 +290,8 @@ INCIDENTS = [
 
 
 class Incidents(Disk, IncidentTest):
+    @pytest.mark.long
+    @pytest.mark.incidents
     def test_incidents(self):
         self.mount_tmpfs()
         cluster = TwoDirCluster(3, 'offsets.topic.num.partitions=3', 'group.initial.rebalance.delay.ms=0',

@@ -170,6 +170,7 @@ def failover_command(client):
             'node': lambda: node_command('failover_client.js')}[client]()
 
 
+@pytest.mark.long
 def test_failover(tools, cleanup):
     clients = {client: failover_command(client) for client in FAILOVER_CLIENTS}
     count, per_second = 5000, 500
