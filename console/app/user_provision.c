@@ -1,6 +1,6 @@
 /* `user provision`: write the client's files -> grant the ACLs -> create the user -> log in.
  *
- * The files come first, so that the password of a user who exists is never lost.
+ * The files come first, so that the password of an existing user is never lost.
  *
  * Failure modes: a repeated command takes the password from the file, and adds what is missing. An
  * existing user without the file is refused, because a new password would lock its clients out. */
