@@ -36,8 +36,9 @@ struct segment {
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;
-    bool lacks_timestamps;  /* max_timestamp was computed without some damaged batches */
-    enum log_access access; /* that of the claim on the segment; only the arbiter sets it */
+    bool lacks_timestamps;    /* max_timestamp was computed without some damaged batches */
+    bool has_unlisted_damage; /* Some of those batches did not fit the list of damaged ranges. */
+    enum log_access access;   /* that of the claim on the segment; only the arbiter sets it */
     enum snapshot_state snapshot;
     struct producer_table *producers; /* the content of a pending snapshot, or NULL */
     struct segment_index index;

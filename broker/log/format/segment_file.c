@@ -70,6 +70,7 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
             }
         } else if (e == ERR_CORRUPT && options->on_damage != NULL &&
                    options->on_damage(options->ctx, &checker, text)) {
+            summary->index.omits_batches = true;
             summary->size += checker.damage.size;
             summary->unindexed_bytes += (int32_t)checker.damage.size;
             summary->end_offset = checker.damage.next_offset;
@@ -211,7 +212,9 @@ enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t 
     AUTO_FREE char *offset_path = segment_path(dir_path, base_offset, ".index");
     AUTO_FREE char *time_path = segment_path(dir_path, base_offset, ".timeindex");
     RETURN_IF_ERROR(file_put(fs, offset_path, offsets.data, offsets.size, sync, text));
-    return file_put(fs, time_path, times.data, times.size, sync, text);
+    /* The next start would take the last entry for the segment's largest timestamp. An empty time
+     * index makes that start scan the segment, and find the damage again. */
+    return file_put(fs, time_path, times.data, index->omits_batches ? 0 : times.size, sync, text);
 }
 
 enum err segment_remove_file(struct env_fs *fs, const char *dir_path, int64_t base_offset,

@@ -385,7 +385,7 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
 static void mark_unindexed_segments(struct log *log)
 {
     for (size_t i = 0; i < log->segment_count; i++) {
-        log->segments[i]->lacks_timestamps = false;
+        log->segments[i]->lacks_timestamps = log->segments[i]->has_unlisted_damage;
     }
     for (size_t i = 0; i < log_damage_count(log); i++) {
         size_t at = log_segment_index(log, log_damage_at(log, i)->first_offset);
@@ -401,6 +401,10 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings)
     (void)damage_list_report(log, findings, &text); /* A read finds a range that did not fit. */
     for (size_t i = 0; i < findings->count; i++) {
         const struct log_damage *found = &findings->entries[i].range;
+        size_t at = log_segment_index(log, found->first_offset);
+        if (is_new(log, found) && at < log->segment_count) {
+            log->segments[at]->has_unlisted_damage = true;
+        }
         for (size_t k = index_from(log, found->first_offset);
              k < log_damage_count(log) && log_damage_at(log, k)->first_offset < found->next_offset;
              k++) {

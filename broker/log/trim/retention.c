@@ -286,18 +286,29 @@ void log_roll(struct log *log)
     }
 }
 
-static int64_t expired_end_of(struct log_view view, int64_t high_watermark)
+/* Returns the offset up to which damage lets retention.ms delete, at most `limit`. A repair reveals
+ * the timestamps of damaged batches. If none is expected, waiting would only fill the disk. */
+static int64_t limit_by_damage(const struct log *log, const struct log_view *view, int64_t limit)
 {
-    int64_t by_time = policy_start_by_time(&view, high_watermark);
-    int64_t by_size = policy_start_by_size(&view, high_watermark);
-    return MAX(by_time, by_size);
+    for (size_t i = log_segment_index(log, log->local_start); i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        if (segment->lacks_timestamps && (damage_hides_timestamps(log, segment) ||
+                                          !policy_latest_timestamp_has_expired(view, segment))) {
+            return MIN(limit, segment->base_offset);
+        }
+    }
+    return limit;
 }
 
 int64_t log_expired_end(const struct log *log, int64_t high_watermark)
 {
-    return log->config->cleanup_delete && arbiter_admits(log, ACCESS_STATE, NULL)
-               ? expired_end_of(log_view_of(log), high_watermark)
-               : log->local_start;
+    if (!log->config->cleanup_delete || !arbiter_admits(log, ACCESS_STATE, NULL)) {
+        return log->local_start;
+    }
+    struct log_view view = log_view_of(log);
+    int64_t by_time = policy_start_by_time(&view, limit_by_damage(log, &view, high_watermark));
+    int64_t by_size = policy_start_by_size(&view, high_watermark);
+    return MAX(by_time, by_size);
 }
 
 static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
@@ -330,7 +341,9 @@ static int64_t locally_expired_end(const struct log *log)
     struct log_view view = log_view_of(log);
     view.config = &limits;
     view.ignores_future = true; /* The records stay readable (KAFKA-20609). */
-    return expired_end_of(view, log->high_watermark);
+    int64_t by_time = policy_start_by_time(&view, log->high_watermark);
+    int64_t by_size = policy_start_by_size(&view, log->high_watermark);
+    return MAX(by_time, by_size);
 }
 
 int64_t log_apply_local_retention(struct log *log, int64_t remote_end)

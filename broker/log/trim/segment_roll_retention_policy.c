@@ -66,6 +66,14 @@ static bool has_expired(const struct log_view *log, const struct segment *segmen
     return now_ms - time_ms > log->config->retention_ms;
 }
 
+bool policy_latest_timestamp_has_expired(const struct log_view *log, const struct segment *segment)
+{
+    /* The leader that accepted the records had its own clock. */
+    int64_t written_ms = MAX(segment->modified_ms, 0) + CLOCK_TOLERANCE_MS;
+    int64_t ahead_ms = log->config->timestamp_after_max_ms;
+    return ahead_ms < INT64_MAX - written_ms && has_expired(log, segment, written_ms + ahead_ms);
+}
+
 /* A misdated segment would hold back all later ones for years. It expires by the monotonic clock,
  * or, because a restart resets that, with a later segment that was written long enough ago. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)

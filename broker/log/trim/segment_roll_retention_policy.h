@@ -33,6 +33,9 @@ bool policy_should_roll(const struct log_config *config, const struct segment *a
                         const struct batch *batch, int64_t now_ms);
 /* Returns the log start offset that retention.ms allows. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark);
+/* Returns true if retention.ms has expired the latest timestamp that message.timestamp.after.max.ms
+ * admits for the segment's last write. */
+bool policy_latest_timestamp_has_expired(const struct log_view *log, const struct segment *segment);
 /* Returns the log start offset that retention.bytes allows. */
 int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark);
 bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset);

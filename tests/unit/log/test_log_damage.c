@@ -1436,41 +1436,97 @@ static void test_crash_during_rebuild_of_producers(void **state)
     }
 }
 
-/* The damaged batch is the only one of its segment that is inside retention. */
+enum { RETENTION_MS = 60000, AHEAD_MS = 600000 };
+
+static bool has_expired(struct log_fixture *fx, int64_t after_ms)
+{
+    assert_true(fixture_run(fx, after_ms));
+    return log_expired_end(fx->log, log_end(fx->log)) > 0;
+}
+
+/* Batch 1 is damaged, and only its timestamps are inside retention. It lies before the part of the
+ * segment that a start reads to confirm the indexes. */
+static struct log_fixture *open_with_hidden_timestamps(bool is_rolled)
+{
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    fx->config.index_interval_bytes = 1;
+    fx->config.segment_bytes = 1 << 20;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < PER_SEGMENT; i++) {
+        int64_t timestamp_ms = env_wall_ms(fx->env) + (i == 1 ? AHEAD_MS : i);
+        assert_int_equal(fixture_append_at(fx, RECORDS, 20, -1, timestamp_ms), KAFKA_NONE);
+    }
+    if (is_rolled) {
+        log_roll(fx->log);
+        assert_int_equal(fixture_append(fx, RECORDS, 20, -1), KAFKA_NONE);
+    }
+    assert_true(fixture_run(fx, CHECKPOINTS_MS));
+    stop(fx, CRASH);
+    flip(fx, 1, IN_RECORDS, 0);
+    fx->config.retention_ms = RETENTION_MS;
+    fx->config.timestamp_after_max_ms = AHEAD_MS;
+    start(fx, CRASH);
+    return fx;
+}
+
 static void test_damage_does_not_shorten_retention(void **state UNUSED)
 {
-    enum { RETENTION_MS = 60000 };
-    for (int variant = 0; variant < 4; variant++) {
-        bool is_rolled = variant & 1;
-        bool is_repaired = variant & 2;
-        struct log_fixture *fx = fixture_new(1);
-        fx->repairs_damage = true;
-        assert_true(fixture_open(fx));
-        append(fx, 20, 0);
-        assert_true(fixture_run(fx, 2 * RETENTION_MS));
-        append(fx, 20, 0);
-        if (is_rolled) {
-            log_roll(fx->log);
-            append(fx, 20, 0);
-        }
-        assert_true(fixture_run(fx, RETENTION_MS / 2));
-        stop(fx, CRASH);
-        flip(fx, 1, IN_RECORDS, 0);
-        fx->config.retention_ms = RETENTION_MS;
-        start(fx, CRASH);
-        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 0);
-        stop(fx, CLEAN_RESTART);
-        start(fx, CLEAN_RESTART);
-        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 0);
-        if (is_repaired) {
-            assert_int_equal(repair_with(fx, 1, 2), ERR_NONE);
-        }
-        /* Recovery writes the active segment again, which renews its modification time. */
-        assert_true(fixture_run(fx, RETENTION_MS / (is_rolled || is_repaired ? 2 : 1) + 1000));
-        assert_int_equal(log_expired_end(fx->log, 2 * RECORDS), 2 * RECORDS);
+    for (int variant = 0; variant < 2 * RESTARTS; variant++) {
+        struct log_fixture *fx = open_with_hidden_timestamps(variant % 2);
+        stop(fx, variant / 2);
+        start(fx, variant / 2);
+        assert_false(has_expired(fx, 2 * RETENTION_MS));
+        assert_int_equal(repair_with(fx, 1, 2), ERR_NONE);
+        assert_false(has_expired(fx, 0));
+        assert_true(has_expired(fx, AHEAD_MS));
         assert_true(fixture_close(fx));
         fixture_free(fx);
     }
+}
+
+static void test_damage_expires_only_without_a_copy(void **state UNUSED)
+{
+    struct log_fixture *fx = open_with_hidden_timestamps(true);
+    log_damage_set_state(fx->log, RECORDS, LOG_DAMAGE_NO_COPY);
+    assert_false(has_expired(fx, AHEAD_MS - CHECKPOINTS_MS));
+    log_damage_set_state(fx->log, RECORDS, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    assert_false(has_expired(fx, AHEAD_MS));
+    log_damage_set_state(fx->log, RECORDS, LOG_DAMAGE_NO_COPY);
+    assert_true(has_expired(fx, 0));
+    assert_true(fixture_close(fx));
+    fixture_free(fx);
+}
+
+/* The damage of the first segment fills the list, so that of the second one is not listed. */
+static void test_unlisted_damage_does_not_shorten_retention(void **state UNUSED)
+{
+    enum { COUNT = 4 * LOG_DAMAGE_MAX, END = COUNT * RECORDS };
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    fx->config.segment_bytes = fx->config.segment_index_bytes = 1 << 24;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < COUNT; i++) {
+        append(fx, 20, -1);
+    }
+    log_roll(fx->log);
+    assert_int_equal(fixture_append_at(fx, RECORDS, 20, -1, env_wall_ms(fx->env) + AHEAD_MS),
+                     KAFKA_NONE);
+    assert_int_equal(fixture_append(fx, RECORDS, 20, -1), KAFKA_NONE);
+    assert_true(fixture_run(fx, CHECKPOINTS_MS));
+    stop(fx, CRASH);
+    for (int i = 0; i < COUNT; i += 4) {
+        flip(fx, 0, i * batch_bytes(fx) + IN_RECORDS, 0);
+    }
+    assert_true(sim_disk_flip_bit(fx->node, file_of(END, ".log").text, IN_RECORDS, 1, true));
+    fx->config.retention_ms = RETENTION_MS;
+    start(fx, CRASH);
+    assert_int_equal(log_damage_count(fx->log), LOG_DAMAGE_MAX);
+    log_advance_start(fx->log, END);
+    assert_true(fixture_run(fx, 2 * RETENTION_MS));
+    assert_int_equal(log_expired_end(fx->log, log_end(fx->log)), END);
+    assert_true(fixture_close(fx));
+    fixture_free(fx);
 }
 
 int main(void)
@@ -1483,6 +1539,8 @@ int main(void)
         cmocka_unit_test(test_base_offset_flip_before_damage),
         cmocka_unit_test(test_lost_bytes),
         cmocka_unit_test(test_damage_does_not_shorten_retention),
+        cmocka_unit_test(test_damage_expires_only_without_a_copy),
+        cmocka_unit_test(test_unlisted_damage_does_not_shorten_retention),
         cmocka_unit_test(test_truncation_in_removed_segment),
         cmocka_unit_test(test_zeroed_batch_above_checkpoints),
         cmocka_unit_test(test_torn_commit_is_not_damage),
