@@ -615,3 +615,5 @@ enum kafka_error mutation_quota_charge(const struct api_call *call, int32_t part
 
 /* Adds records that remove restore rows whose topic neither exists nor is held (restores.c). */
 void restores_prune(struct controller *controller, struct record_list *records);
+/* Adds records that set is_replicated for the finished restores whose replicas are all in sync. */
+void restores_mark_replicated(const struct image *image, struct record_list *records);

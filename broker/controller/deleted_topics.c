@@ -364,6 +364,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     prune_former_names(controller->image, &records);
     backup_rows_prune(controller, &records);
     restores_prune(controller, &records);
+    restores_mark_replicated(controller->image, &records);
     adopt_topic_prune(controller->image, &records);
     if (records.count > 0 && controller_append(controller, &records, false) == ERR_NONE) {
         ASSERT(!list_empty(&controller->uncommitted));

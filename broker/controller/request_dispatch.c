@@ -48,7 +48,7 @@ static const struct controller_api apis[] = {
     {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), FROM_NODE},
     {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), FROM_NODE},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
-    {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES},
+    {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES, .appended = deleted_topics_review},
     {API(WIRE_TAKE_OVER_TOPIC, take_over_topic)},
     {API(WIRE_PURGE_BACKUP, purge_backup)},
     {API(WIRE_DESCRIBE_POLICIES, describe_policies), POLICIES},

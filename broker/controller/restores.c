@@ -1,7 +1,8 @@
 /* UpdateRestore and TakeOverTopic, which keep the rows of broker/metadata/restores.h.
  *
  * Happy path: one batch creates a topic and its rows. The last partition to be reported as done
- * moves the topic to RESTORE_OFFSETS, and the leader of partition 0 then reports RESTORE_DONE.
+ * moves the topic to RESTORE_OFFSETS, and the leader of partition 0 then reports RESTORE_DONE. That
+ * needs only the ISR, so the row also records when the other replicas have finished their copies.
  *
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
 #include "broker/controller/controller_internal.h"
@@ -25,10 +26,32 @@ struct restore_update {
     struct err_text text;
 };
 
-static void put_restore(struct record_list *records, const struct image *image,
-                        const restored_topic *row)
+/* Release 0.10.0 cannot read a row with is_replicated. */
+static bool may_mark_replicated(const struct image *image, const restored_topic *row)
 {
+    const struct image_topic *topic = image_topic_by_id(image, &row->topic_id);
+    return row->state == RESTORE_DONE && topic != NULL &&
+           stored_table_format(image) == STORED_FORMAT_VERSIONED &&
+           FIND_INDEX(i, topic->partition_count,
+                      topic->partitions[i]->isr.count < topic->partitions[i]->replicas.count) < 0;
+}
+
+static void put_restore(struct record_list *records, const struct image *image, restored_topic *row)
+{
+    row->is_replicated |= may_mark_replicated(image, row);
     stored_table_put(records, image, STORED_RESTORES, UUID_TEXT(&row->topic_id), row);
+}
+
+void restores_mark_replicated(const struct image *image, struct record_list *records)
+{
+    FOR_EACH_ROW(stored, image, STORED_RESTORES, "") {
+        LOCAL_ARENA(arena);
+        restored_topic *row = restores_get_topic(image, &stored->parts.topic_id, &arena);
+        if (records->count < CONTROLLER_RECORDS_PER_CALL_MAX && row != NULL &&
+            !row->is_replicated && may_mark_replicated(image, row)) {
+            put_restore(records, image, row);
+        }
+    }
 }
 
 void restores_prune(struct controller *controller, struct record_list *records)

@@ -514,9 +514,20 @@ static void update_catch_up(struct replica *replica, int32_t received)
     }
 }
 
-/* Returns true if the follower copies for a reassignment or a restore. A restore can end without a
- * follower that lacks space, so that follower keeps waiting unless producers need it. A replica
- * that loses its log later is an ordinary follower. */
+/* A restore can end without a follower that lacks space. Once all replicas have been in sync, one
+ * that loses its log is an ordinary follower. */
+static bool lacks_restored_records(const struct replica *replica)
+{
+    const struct image *image = replica->manager->image;
+    const struct uuid *id = &replica->key.topic_id;
+    LOCAL_ARENA(arena);
+    const restored_topic *topic = restores_get_topic(image, id, &arena);
+    return topic != NULL && !topic->is_replicated &&
+           log_assigned_end(replica->log) <
+               restores_get_partition(image, id, replica->key.partition, &arena).end_offset;
+}
+
+/* Returns true if the follower copies for a reassignment or a restore. */
 static bool is_copying(const struct replica *replica, enum disk_work *work)
 {
     const struct image *image = replica->manager->image;
@@ -534,7 +545,7 @@ static bool is_copying(const struct replica *replica, enum disk_work *work)
         *work = DISK_WORK_REASSIGNMENT;
         return true;
     }
-    return replica->lacks_restored_records && partition->isr.count >= replica_min_isr(replica);
+    return lacks_restored_records(replica);
 }
 
 /* Updates the follower's claim on its disk. Returns false if the records must not be appended. */
@@ -543,13 +554,10 @@ static bool claim_space(struct replica *replica, const struct fetch_response_par
     struct disk_claim *claim = &replica->following->space;
     enum disk_work work;
     if (!is_copying(replica, &work)) {
-        replica->lacks_restored_records = false;
         dir_account_release(claim);
     } else if (part->records.size > 0) {
-        bool fits =
-            dir_account_claim(claim, replica->dir, work, part->records.size, part->remaining_bytes);
-        replica->lacks_restored_records = work == DISK_WORK_RESTORE && claim->bytes > 0;
-        return fits;
+        return dir_account_claim(claim, replica->dir, work, part->records.size,
+                                 part->remaining_bytes);
     } else if (part->error_code != KAFKA_NONE && work == DISK_WORK_RESTORE) {
         /* The leader serves no records until it has downloaded all of them. */
         (void)dir_account_claim(claim, replica->dir, work, 0,

@@ -140,8 +140,7 @@ struct replica {
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
-    bool lacks_restored_records; /* The follower has not finished its copy for a restore. */
-    uint8_t store_recovery;      /* enum store_recovery_state */
+    uint8_t store_recovery; /* enum store_recovery_state */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
      * clients or report that the partition has no leader. */
     int64_t redirect_after_ms;

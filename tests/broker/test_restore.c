@@ -1,6 +1,7 @@
 /* Restores topics into a new cluster, whose store has a lost cluster's objects under "old/". */
 #include <fnmatch.h>
 
+#include "broker/log/dir/dir_account.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
@@ -574,6 +575,88 @@ static void a_download_obeys_the_fetch_quota(void **state)
     await_done(id);
 }
 
+enum { LARGE_RECORD_BYTES = 500000, LARGE_RECORDS = 8 };
+
+static void produce_large_records(const char *topic, int count)
+{
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(brokers_produce_bytes(f.cluster, brokers_leader(f.cluster, topic), topic,
+                                               LARGE_RECORD_BYTES),
+                         KAFKA_NONE);
+    }
+    brokers_run(f.cluster, 2000);
+}
+
+/* The restored topic then fits only in place of the held one. */
+static void limit_disk(int32_t id)
+{
+    struct sim_node *node = brokers_get(f.cluster, id)->node;
+    sim_disk_limit(node, sim_disk_used(node) + (int64_t)LARGE_RECORDS * LARGE_RECORD_BYTES);
+}
+
+static void assert_waits_for_space(int32_t id)
+{
+    brokers_run(f.cluster, 70000); /* This exceeds metadata.upgrade.delay.ms. */
+    struct disk_account account = dir_account_of(brokers_replica(f.cluster, id, "t")->dir);
+    assert_true(account.reclaimable_bytes >= (int64_t)LARGE_RECORDS * LARGE_RECORD_BYTES);
+    assert_true(account.waiting_bytes > 0);
+}
+
+/* Returns the id of a follower without which the restore has ended. */
+static int32_t restore_without_a_follower(void)
+{
+    brokers_set_topic_config(f.cluster, "t", "internal.segment.bytes", "1048576");
+    produce_large_records("t", LARGE_RECORDS + 1);
+    replace_cluster(THREE_BROKERS);
+    brokers_create_topic(f.cluster, "held");
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms",
+                       "86400000");
+    produce_large_records("held", LARGE_RECORDS);
+    brokers_delete_topic(f.cluster, "held");
+    request_download();
+    struct uuid topic_id = send_restore(KAFKA_NONE)->topic_id;
+    fail_gets(".log");
+    brokers_run(f.cluster, 1000);
+    int32_t id = brokers_leader(f.cluster, "t") == 3 ? 2 : 3;
+    limit_disk(id);
+    brokers_run(f.cluster, 10000);
+    tiered_set_outage(f.cluster, false);
+    assert_waits_for_space(id);
+    await_done(topic_id);
+    return id;
+}
+
+static void a_follower_waits_for_space_after_a_restart(UNUSED void **state)
+{
+    int32_t id = restore_without_a_follower();
+    brokers_kill(f.cluster, id);
+    brokers_start(f.cluster, id);
+    assert_waits_for_space(id);
+}
+
+static void a_follower_waits_for_space_below_the_minimum_isr(UNUSED void **state)
+{
+    int32_t id = restore_without_a_follower();
+    brokers_set_min_isr(f.cluster, "t", "3");
+    assert_waits_for_space(id);
+}
+
+static void a_follower_that_loses_its_complete_log_does_not_wait(UNUSED void **state)
+{
+    int32_t id = restore_without_a_follower();
+    struct sim_node *node = brokers_get(f.cluster, id)->node;
+    sim_disk_limit(node, 1 << 30);
+    brokers_await_isr(f.cluster, 1, "t", THREE_BROKERS);
+    brokers_run(f.cluster, 3000);
+    const char *path = brokers_in_second_dir(f.cluster, id, "t") ? "/data/b/t-0" : "/data/a/t-0";
+    brokers_stop(f.cluster, id);
+    brokers_await_isr(f.cluster, 1, "t", 2);
+    sim_disk_remove(node, path);
+    limit_disk(id);
+    brokers_start(f.cluster, id);
+    brokers_await_isr(f.cluster, 1, "t", THREE_BROKERS);
+}
+
 static void a_mixed_cluster_refuses(void **state)
 {
     (void)state;
@@ -1122,6 +1205,9 @@ int main(void)
         RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_restored_compacted_log_is_described_whole),
         RESTORE_TEST(leaders_do_not_list_the_segments_again),
+        RESTORE_TEST(a_follower_waits_for_space_after_a_restart),
+        RESTORE_TEST(a_follower_waits_for_space_below_the_minimum_isr),
+        RESTORE_TEST(a_follower_that_loses_its_complete_log_does_not_wait),
         RESTORE_TEST(a_mixed_cluster_refuses),
         RESTORE_TEST(a_claim_raises_the_generation),
     };

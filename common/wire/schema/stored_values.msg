@@ -93,6 +93,7 @@ data stored_restore versions 0 flexible 0- key 20014
   at_ms int64 0- tag 10010 0-
   checkpoint_id int64 0- tag 10050 0-  # Has the group offsets. 0 selects the newest description.
   extends_points bool 0- tag 10051 0-  # Groups need records from before the start of a recovery point.
+  is_replicated bool 0- tag 10052 0-  # All replicas have been in sync at or after the end of the restore.
 
 data stored_restore_progress versions 0 flexible 0- key 20015
   partition int32 0-
