@@ -28,6 +28,18 @@ bool held_topic_was_undeleted(const struct image *image, const struct uuid *id)
     return get_by_id(image, STORED_UNDELETED, id) != NULL;
 }
 
+bool held_topic_was_adopted_after(const struct image *image, const struct uuid *id, int32_t epoch)
+{
+    const struct stored_row *row = get_by_id(image, STORED_UNDELETED, id);
+    return row != NULL && epoch < (row->status == STORED_READABLE ? row->number : INT32_MAX);
+}
+
+bool held_topic_is_unknown(const struct image *image, const struct uuid *id)
+{
+    return image_topic_by_id(image, id) == NULL && !held_topic_exists(image, id) &&
+           !held_topic_was_purged(image, id);
+}
+
 static const struct stored_row *find_first_name(const struct image *image, const struct uuid *id)
 {
     return image == NULL || stored_table_count(image, STORED_FORMER_NAMES) == 0

@@ -39,6 +39,10 @@ void held_topic_remove(struct record_list *records, const struct held_topic *top
 
 /* Returns true if a live topic was deleted and then undeleted. `image` may be NULL. */
 bool held_topic_was_undeleted(const struct image *image, const struct uuid *id);
+/* Returns true if a live topic was adopted or undeleted after it had this leader epoch. */
+bool held_topic_was_adopted_after(const struct image *image, const struct uuid *id, int32_t epoch);
+/* Returns true if the topic is neither live, held nor purged, so that it could be adopted. */
+bool held_topic_is_unknown(const struct image *image, const struct uuid *id);
 /* Returns true if an operator has purged the topic, so that any copy of it is to be erased. */
 bool held_topic_was_purged(const struct image *image, const struct uuid *id);
 /* Returns true if a live or held topic has ever had another name. `image` may be NULL. */

@@ -1,5 +1,6 @@
 /* A simulated cluster loses all of its metadata, and adopts its strays as `topic adopt` does.
  * Apache Kafka 4.4.0 has no counterpart; the expectations are those of docs/lost-metadata.md. */
+#include "broker/coordinator/share/share_internal.h"
 #include "broker/log/set_aside/set_aside.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/topic_creator.h"
@@ -10,10 +11,14 @@
 #include "common/wire/adoption.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/adopt_topic.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 
-#define OFFSETS "__consumer_offsets"
+#define OFFSETS     "__consumer_offsets"
+#define STATE_TOPIC "__share_group_state"
 
 enum { SEEDS = 8 };
 
@@ -217,6 +222,81 @@ static void offsets_wait_for_their_topic(UNUSED void **state)
     assert_int_equal(stable_offset(f), 7);
 }
 
+static void set_share_offset(const char *name, int64_t offset)
+{
+    struct alter_share_group_offsets_request request = {.group_id = wire_str("g")};
+    ITEMS_NEW(&f->arena, request.topics, 1)->topic_name = wire_str(name);
+    ITEMS_NEW(&f->arena, request.topics.items->partitions, 1)->start_offset = offset;
+    const struct alter_share_group_offsets_response *response =
+        call(1, WIRE_ALTER_SHARE_GROUP_OFFSETS, &request);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(response->responses.items->partitions.items->error_code, KAFKA_NONE);
+}
+
+/* Lists all of the group's topics, so that both coordinators must know the partition. */
+static int64_t only_share_offset(void)
+{
+    struct describe_share_group_offsets_request_group group = {wire_str("g"), {NULL, -1}};
+    const struct describe_share_group_offsets_response *response =
+        call(1, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS,
+             &(struct describe_share_group_offsets_request){{&group, 1}});
+    assert_int_equal(response->groups.items->topics.count, 1);
+    return response->groups.items->topics.items->partitions.items->start_offset;
+}
+
+static unsigned count_share_states(void)
+{
+    return HASH_COUNT(
+        share_shard_of(brokers_get(t, 1)->broker->share_coordinator->runtime.shards)->states);
+}
+
+/* Returns the id of "t", which is left out. Both coordinators rewrite and reload their records. */
+static struct uuid adopt_only_the_share_group(void)
+{
+    t = three_brokers_new_with(
+        1, ONE_BROKER,
+        (const char *const[]){"share.coordinator.cold.partition.snapshot.interval.ms=1000",
+                              "share.coordinator.state.topic.prune.interval.ms=1000",
+                              "deleted.topic.retention.ms=0", NULL});
+    f = txn_fixture_new_on(t);
+    struct uuid id = id_of("t");
+    struct uuid offsets_id = id_of(OFFSETS);
+    struct uuid states_id = brokers_create_topic(t, STATE_TOPIC);
+    brokers_produce(t, "t", 5);
+    set_share_offset("t", 3);
+    create_new_cluster();
+    adopt_and_wait(OFFSETS, offsets_id);
+    adopt_and_wait(STATE_TOPIC, states_id);
+    for (int i = 0; i < 2; i++) {
+        brokers_create_topic(t, "new");
+        set_share_offset("new", 0);
+        brokers_delete_topic(t, "new");
+        brokers_cycle_power(t);
+        brokers_run(t, 10000);
+    }
+    assert_int_equal(count_share_states(), 1);
+    return id;
+}
+
+static void share_state_waits_for_its_topic(UNUSED void **state)
+{
+    adopt_and_wait("t", adopt_only_the_share_group());
+    assert_int_equal(only_share_offset(), 3);
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 3000);
+    assert_int_equal(count_share_states(), 0);
+}
+
+static void waiting_share_state_is_deleted_with_its_group(UNUSED void **state)
+{
+    (void)adopt_only_the_share_group();
+    struct wire_str name = wire_str("g");
+    const struct delete_groups_response *response =
+        call(1, WIRE_DELETE_GROUPS, &(struct delete_groups_request){{&name, 1}});
+    assert_int_equal(response->results.items->error_code, KAFKA_NONE);
+    assert_int_equal(count_share_states(), 0);
+}
+
 static bool can_auto_create(const char *name)
 {
     topic_creator_create(brokers_get(t, 1)->broker->topic_creator,
@@ -312,6 +392,8 @@ int main(void)
         cmocka_unit_test_teardown(only_the_best_stray_may_lead, stop),
         cmocka_unit_test_teardown(a_diverged_stray_follows_the_later_epoch, stop),
         cmocka_unit_test_teardown(offsets_wait_for_their_topic, stop),
+        cmocka_unit_test_teardown(share_state_waits_for_its_topic, stop),
+        cmocka_unit_test_teardown(waiting_share_state_is_deleted_with_its_group, stop),
         cmocka_unit_test_teardown(a_live_topic_is_never_replaced, stop),
         cmocka_unit_test_teardown(the_next_loss_needs_the_step_again, stop),
         cmocka_unit_test_teardown(adopting_needs_alter_on_the_cluster, stop),

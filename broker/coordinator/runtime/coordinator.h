@@ -95,6 +95,7 @@ struct coordinator_shard {
     struct list scans;
     struct shard_load *load;
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
+    int32_t replay_epoch; /* That batch's leader epoch while loading, and then INT32_MAX. */
     struct coordinator_shard *next_unloading;
     enum kafka_error unload_error;
     UT_hash_handle hh;

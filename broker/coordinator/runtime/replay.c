@@ -69,6 +69,8 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
                      text.text);
         return 0;
     }
+    shard->replay_epoch =
+        shard->state == SHARD_LOADING ? iterator.batch.partition_leader_epoch : INT32_MAX;
     int64_t count = 0;
     LOCAL_ARENA(arena);
     struct record record;

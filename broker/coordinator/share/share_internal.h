@@ -24,6 +24,7 @@ struct stored_state {
     /* A leader has stored progress in this state epoch, as far as the remaining records show. */
     bool has_progress;
     int32_t snapshot_epoch;
+    int32_t replay_epoch;    /* coordinator_shard.replay_epoch at snapshot_offset. */
     int32_t update_count;    /* The updates since the latest snapshot. */
     int64_t snapshot_offset; /* Loading needs the log from this offset on. */
     int64_t create_timestamp_ms;
@@ -67,6 +68,11 @@ struct stored_state *stored_state_find(struct share_shard *shard, struct wire_st
 int64_t stored_state_bytes(int32_t batch_count);
 bool stored_state_replay(struct coordinator_shard *base, struct coordinator_record *record);
 void stored_state_free(struct stored_state *state);
+/* Returns true if the state comes from a cluster that lost its metadata, and has had no snapshot
+ * since its topic was adopted. A missing topic then does not prove a deletion. */
+bool stored_state_is_inherited(const struct stored_state *state);
+/* Returns true if the state is inherited, and its topic may yet be adopted. */
+bool stored_state_awaits_topic(const struct stored_state *state);
 /* Adds a snapshot that replaces `old`, which is NULL for a new state. A snapshot of old->value
  * itself keeps the creation time, which is how Kafka recognizes a cold snapshot. */
 void stored_state_add_snapshot(struct coordinator_batch *batch, struct wire_str group_id,

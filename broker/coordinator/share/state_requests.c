@@ -65,6 +65,14 @@ static enum kafka_error reject(struct operation *op, const char *message)
     return KAFKA_INVALID_REQUEST;
 }
 
+static bool is_partition_known(const struct operation *op)
+{
+    const struct image *image = op->shard->service->image;
+    return image_partition_of(image, &op->requested.topic_id, op->requested.partition) != NULL ||
+           held_topic_exists(image, &op->requested.topic_id) ||
+           (op->stored != NULL && stored_state_awaits_topic(op->stored));
+}
+
 /* The order of the checks is that of Kafka 4.4.0. */
 static enum kafka_error check(struct operation *op)
 {
@@ -92,11 +100,7 @@ static enum kafka_error check(struct operation *op)
     if (has_state_epoch && stored != NULL && requested->state_epoch < stored->value.state_epoch) {
         return KAFKA_FENCED_STATE_EPOCH;
     }
-    const struct image *image = op->shard->service->image;
-    return image_partition_of(image, &requested->topic_id, requested->partition) != NULL ||
-                   held_topic_exists(image, &requested->topic_id)
-               ? KAFKA_NONE
-               : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    return is_partition_known(op) ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static enum kafka_error append(struct operation *op, struct coordinator_batch *batch)

@@ -4,11 +4,14 @@
  * it was damaged or deleted, the state is rebuilt from the updates that remain, as in Kafka. */
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
+#include "broker/metadata/held_topics.h"
 #include "common/wire/messages/share_snapshot_key.h"
 #include "common/wire/messages/share_snapshot_value.h"
 #include "common/wire/messages/share_update_value.h"
 
 enum { RECORD_SHARE_SNAPSHOT = 0, RECORD_SHARE_UPDATE = 1 };
+/* The creation time that keeps a state inherited when its snapshot is written in a later epoch. */
+enum { INHERITED_TIMESTAMP = -2 };
 
 struct stored_state *stored_state_find(struct share_shard *shard, struct wire_str key)
 {
@@ -31,6 +34,7 @@ static struct stored_state *add_state(struct share_shard *shard, struct wire_str
     state->value = (struct share_state){
         .topic_id = id->topic_id, .partition = id->partition, .start_offset = -1};
     state->snapshot_offset = log_offset;
+    state->replay_epoch = shard->base.replay_epoch;
     coordinator_charge_init(&state->charge, &shard->base, MEMORY_SHARE_STATE);
     HASH_ADD_KEYPTR(hh, shard->states, state->key, (unsigned)key.size, state);
     return state;
@@ -76,6 +80,7 @@ static void apply_snapshot(struct stored_state *state, struct share_snapshot_val
     state->snapshot_epoch = snapshot->snapshot_epoch;
     state->create_timestamp_ms = snapshot->create_timestamp;
     state->snapshot_offset = log_offset;
+    state->replay_epoch = state->shard->base.replay_epoch;
     state->update_count = 0;
 }
 
@@ -142,6 +147,20 @@ static void add_record(struct coordinator_batch *batch, int16_t type, struct wir
     coordinator_batch_add(batch, type, &wire_share_snapshot_key, &key, schema, 0, value);
 }
 
+bool stored_state_is_inherited(const struct stored_state *state)
+{
+    const struct share_shard *shard = state->shard;
+    return state->create_timestamp_ms == INHERITED_TIMESTAMP ||
+           held_topic_was_adopted_after(shard->service->image,
+                                        replica_topic_id(shard->base.replica), state->replay_epoch);
+}
+
+bool stored_state_awaits_topic(const struct stored_state *state)
+{
+    return stored_state_is_inherited(state) &&
+           held_topic_is_unknown(state->shard->service->image, &state->value.topic_id);
+}
+
 void stored_state_add_snapshot(struct coordinator_batch *batch, struct wire_str group_id,
                                const struct stored_state *old, const struct share_state *value)
 {
@@ -150,6 +169,9 @@ void stored_state_add_snapshot(struct coordinator_batch *batch, struct wire_str 
         .snapshot_epoch = old != NULL ? (int32_t)((uint32_t)old->snapshot_epoch + 1) : 0,
         .create_timestamp = old != NULL && value == &old->value ? old->create_timestamp_ms : now_ms,
         .write_timestamp = now_ms};
+    if (old != NULL && stored_state_is_inherited(old)) {
+        snapshot.create_timestamp = stored_state_awaits_topic(old) ? INHERITED_TIMESTAMP : now_ms;
+    }
     batch->account = old != NULL ? old->charge.owned.account : NULL;
     add_record(batch, RECORD_SHARE_SNAPSHOT, group_id, value, &wire_share_snapshot_value,
                &snapshot);

@@ -61,11 +61,14 @@ static void prune_log(struct coordinator_wait *wait, enum kafka_error error)
 static void visit_state(struct share_shard *shard, const struct stored_state *state,
                         struct coordinator_batch *batch)
 {
-    if (image_topic_by_id(shard->service->image, &state->value.topic_id) == NULL &&
+    bool awaits_topic = stored_state_awaits_topic(state);
+    /* A snapshot records the adoption, so that a later deletion of the topic is recognized. */
+    bool was_adopted = !awaits_topic && stored_state_is_inherited(state);
+    if (!awaits_topic && image_topic_by_id(shard->service->image, &state->value.topic_id) == NULL &&
         !held_topic_exists(shard->service->image, &state->value.topic_id)) {
         stored_state_add_tombstone(batch, state);
-    } else if ((shard->running_purposes & SWEEP_COLD_SNAPSHOTS) != 0 &&
-               state->snapshot_offset < shard->cold_offset) {
+    } else if (was_adopted || ((shard->running_purposes & SWEEP_COLD_SNAPSHOTS) != 0 &&
+                               state->snapshot_offset < shard->cold_offset)) {
         /* A snapshot may be almost as large as a batch, so it gets its own. */
         struct coordinator_batch own = coordinator_batch_of(&shard->base);
         stored_state_add_snapshot(&own, stored_state_group_id(state), state, &state->value);

@@ -240,8 +240,7 @@ static void describe_losses(struct action_plan *plan, const struct stray_survey 
     }
     if (has_role(s, STRAY_ROLE_TOPIC, false)) {
         PLAN_DETAIL(plan, "others",
-                    "more topics can be adopted, as long as no client has created their names, "
-                    "but share groups will have lost their positions in them");
+                    "more topics can be adopted, as long as no client has created their names");
     }
 }
 

@@ -19,7 +19,9 @@ struct share_group {
     struct modern_group base;
     /* The `epoch` of each entry holds an enum share_partition_status. */
     struct partition_set partitions;
-    bool targets_checked; /* The targets are known to cover the initialized partitions. */
+    int32_t replay_epoch; /* coordinator_shard.replay_epoch of the record of `partitions`. */
+    struct partition_set unadopted; /* The topics that the record marks so, with partition -1. */
+    bool targets_checked;           /* The targets are known to cover the initialized partitions. */
     /* groups.topics_version and the group epoch when all subscribed partitions were initialized. */
     uint64_t initialized_version;
     int32_t initialized_epoch;
@@ -50,6 +52,11 @@ int64_t share_partitions_bytes(struct wire_str group_id, size_t count);
 int32_t share_list_partitions(const struct partition_set *partitions,
                               enum share_partition_status status, struct arena *arena,
                               struct topic_slice **slices);
+/* Returns true if the group has this one of its topics from a cluster that lost its metadata, and
+ * has written no record since the topic was adopted. A missing topic then proves no deletion. */
+bool share_topic_is_inherited(const struct modern_group *group, const struct uuid *topic_id);
+/* Returns true if the topic is inherited, and may yet be adopted. */
+bool share_topic_awaits_adoption(const struct modern_group *group, const struct uuid *topic_id);
 /* Adds the record that replaces share_group.partitions. It leaves out deleted topics. */
 void share_write_partitions(struct modern_batch *batch, const struct partition_set *partitions);
 /* Functions of share_protocol. */

@@ -367,7 +367,8 @@ bool share_group_prepare_deletion(struct group *base, struct group_wait *wait)
             partition_set_starts_topic(stored, i)
                 ? image_topic_by_id(group->service->image, &stored->items[i].id.topic_id)
                 : NULL;
-        if (held_topic_exists(group->service->image, &stored->items[i].id.topic_id)) {
+        if (held_topic_exists(group->service->image, &stored->items[i].id.topic_id) ||
+            share_topic_awaits_adoption(group, &stored->items[i].id.topic_id)) {
             partition_set_add(&request.partitions, stored->items[i].id, 0);
         }
         for (int32_t p = 0; topic != NULL && p < topic->partition_count; p++) {
@@ -382,6 +383,16 @@ bool share_group_prepare_deletion(struct group *base, struct group_wait *wait)
     return wait->error != KAFKA_NONE;
 }
 
+/* Returns true if the topic has been adopted or deleted since the group's last record. */
+static bool is_record_outdated(const struct modern_group *group, const struct uuid *topic_id)
+{
+    const struct image *image = group->service->image;
+    if (share_topic_is_inherited(group, topic_id)) {
+        return !held_topic_is_unknown(image, topic_id);
+    }
+    return image_topic_by_id(image, topic_id) == NULL && !held_topic_exists(image, topic_id);
+}
+
 /* The share coordinator deletes the state of deleted topics by itself. */
 void share_group_drop_deleted_topics(struct group *base)
 {
@@ -389,8 +400,7 @@ void share_group_drop_deleted_topics(struct group *base)
     const struct partition_set *stored = &share_group_of(group)->partitions;
     for (size_t i = 0; i < stored->count; i++) {
         if (partition_set_starts_topic(stored, i) &&
-            !held_topic_exists(group->service->image, &stored->items[i].id.topic_id) &&
-            image_topic_by_id(group->service->image, &stored->items[i].id.topic_id) == NULL) {
+            is_record_outdated(group, &stored->items[i].id.topic_id)) {
             struct modern_batch batch = modern_batch_of(group);
             share_write_partitions(&batch, stored);
             (void)modern_append(&batch); /* The group's next record leaves the topic out too. */
