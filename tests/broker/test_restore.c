@@ -892,6 +892,61 @@ static void a_retry_does_not_end_at_a_shorter_history(void **state)
     assert_other_history_is_refused(SEGMENT + 1);
 }
 
+/* The source keeps only its first segment, and writes other records, before the leader reads it. */
+static void assert_offsets_follow_a_loss(int later_count)
+{
+    struct saved_objects later = {0};
+    brokers_produce(f.cluster, "t", SEGMENT);
+    brokers_cycle_power(f.cluster);
+    brokers_run(f.cluster, 3000);
+    brokers_produce(f.cluster, "t", later_count);
+    save_later_state(&later);
+    FOR_EACH_MUTABLE(key, later.keys, later.count) {
+        bool has_offsets =
+            strstr(*key, "/cluster/") != NULL || strstr(*key, "/checkpoints/") != NULL;
+        *key = has_offsets ? "unused" : *key;
+    }
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", SEGMENT);
+    commit_and_save("g", 3);
+    brokers_produce(f.cluster, "t", SEGMENT);
+    commit_and_save("g", 8);
+    brokers_produce(f.cluster, "t", 1);
+    replace_cluster(ONE_BROKER);
+    fail_gets("old/t-");
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    put_old_objects(&later);
+    brokers_run(f.cluster, 3000);
+    tiered_set_outage(f.cluster, false);
+    const topic_status *status = await_done(id);
+    assert_int_equal(stable_offset(&f), 3);
+    assert_contains(status->partitions.items->omission, "groups resume at older offsets");
+}
+
+static void an_emptied_log_is_not_a_loss(void **state)
+{
+    (void)state;
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", END);
+    delete_records("t", END);
+    commit_and_save("g", END);
+    replace_cluster(THREE_BROKERS);
+    assert_int_equal(restore()->partitions.items->omission.size, 0);
+    assert_int_equal(stable_offset(&f), END);
+}
+
+static void offsets_of_replaced_records_are_not_restored(void **state)
+{
+    (void)state;
+    assert_offsets_follow_a_loss(END + 1);
+}
+
+static void offsets_of_lost_records_are_not_restored(void **state)
+{
+    (void)state;
+    assert_offsets_follow_a_loss(1);
+}
+
 static void a_group_that_begins_during_the_restore_skips_nothing(void **state)
 {
     (void)state;
@@ -1190,6 +1245,9 @@ int main(void)
         RESTORE_TEST(the_expiry_of_returned_records_is_reported),
         RESTORE_TEST(a_retry_does_not_continue_in_another_history),
         RESTORE_TEST(a_retry_does_not_end_at_a_shorter_history),
+        RESTORE_TEST(an_emptied_log_is_not_a_loss),
+        RESTORE_TEST(offsets_of_replaced_records_are_not_restored),
+        RESTORE_TEST(offsets_of_lost_records_are_not_restored),
         RESTORE_TEST(a_group_that_begins_during_the_restore_skips_nothing),
         RESTORE_TEST(an_idle_consumer_adds_no_checkpoints_with_a_default_target),
         RESTORE_TEST(deletions_force_a_limited_number_of_uploads),

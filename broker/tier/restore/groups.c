@@ -4,10 +4,12 @@
  * its first offset later resumes where the log then started, because auto.offset.reset could skip
  * records.
  *
- * Failure modes: if a running source has deleted the checkpoint, the next older one is used.
- * Without one, the groups start at the oldest record of the history. */
+ * Failure modes: if a running source has deleted the checkpoint, the next older one is used. The
+ * same applies if the source has lost records between the choice of the checkpoint and the load of
+ * a log. Without one, the groups start at the oldest record of the history. */
 #include "broker/tier/format/backup_checkpoints.h"
 #include "broker/tier/restore/restore_internal.h"
+#include "common/wire/reflection.h"
 
 static int compare_group_ids(struct wire_str a, struct wire_str b)
 {
@@ -98,16 +100,39 @@ find_needed_offsets(const struct remote_call *call, const struct backup_location
     return ERR_NONE;
 }
 
+static void add_loaded_cuts(struct checkpoint_search *search, const restored_topic *topic,
+                            const restored_partition *loaded, struct arena *arena)
+{
+    backup_cut *cuts = arena_array(arena, (size_t)topic->partition_count, sizeof *cuts);
+    search->cuts = cuts;
+    FOR_EACH(row, loaded, topic->partition_count) {
+        if (row->cuts.count > 0) {
+            backup_cut *cut = &cuts[search->cut_count++];
+            *cut = (backup_cut){.topic_id = topic->source_topic_id, .partition = row->partition};
+            wire_value_copy(
+                (struct wire_value){.at = cut, .type = &wire_struct_describe_backup_request_cut},
+                (struct wire_value){.at = row->cuts.items,
+                                    .type = &wire_struct_stored_restore_progress_cut},
+                arena);
+        }
+    }
+}
+
 enum err restore_plan_groups(const struct remote_call *call, const restored_topic *topic,
-                             const struct backup_cluster *newest, struct restored_groups *out,
-                             struct arena *arena, struct err_text *text)
+                             const struct backup_cluster *newest, const restored_partition *loaded,
+                             struct restored_groups *out, struct arena *arena,
+                             struct err_text *text)
 {
     struct backup_location source = {.key_prefix = wire_str_dup(arena, topic->key_prefix),
                                      .cluster_id = wire_str_dup(arena, topic->cluster_id)};
     struct checkpoint_search search = {.max_id = topic->checkpoint_id != 0 ? topic->checkpoint_id
                                                                            : INT64_MAX};
+    if (loaded != NULL) {
+        add_loaded_cuts(&search, topic, loaded, arena);
+    }
     RETURN_IF_ERROR(backup_find_checkpoint(call, &source, newest, &search, arena, text));
     *out = (struct restored_groups){.omission = newest->omission};
+    out->limiting_partition = search.limit != NULL ? search.limit->partition : -1;
     plan_groups(out, topic, &search.found, newest, arena);
     out->needed_offsets = out->from_offsets;
     if (search.found.checkpoint_id == BACKUP_NO_CHECKPOINT && out->count > 0) {

@@ -12,11 +12,13 @@
 #include "broker/log/repair/local_start.h"
 #include "broker/log/write/txn_marker.h"
 #include "broker/tier/format/backup_check.h"
+#include "broker/tier/format/backup_checkpoints.h"
 #include "broker/tier/format/backup_settings.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/base/quantity.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_restores.h"
+#include "common/wire/reflection.h"
 #include "common/wire/restore.h"
 
 enum { DAMAGED_STATES_MAX = 8 }; /* Limits what a tiered partition downloads. */
@@ -83,6 +85,20 @@ static void report_expired_extension(struct partition_restore *r)
     }
 }
 
+/* The checkpoint was chosen before this leader read the source, so groups.c checks it again. */
+static void report_cut(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    backup_cut cut = backup_cut_of(&a->plan.source, &a->plan.description, &a->arena);
+    cut.stable_offset = a->has_other_records ? 0 : MIN(cut.stable_offset, r->status.end_offset);
+    ITEMS_NEW(&r->arena, r->status.cuts, 1);
+    wire_value_copy(
+        (struct wire_value){.at = r->status.cuts.items,
+                            .type = &wire_struct_stored_restore_progress_cut},
+        (struct wire_value){.at = &cut, .type = &wire_struct_describe_backup_request_cut},
+        &r->arena);
+}
+
 /* The report comes from the log, because an earlier leader may have written the markers. */
 static void finish_loading(struct partition_restore *r)
 {
@@ -107,6 +123,9 @@ static void finish_loading(struct partition_restore *r)
                                   (long long)plan->description.end_offset - 1, plan->omission));
     }
     report_expired_extension(r);
+    if (r->topic.checkpoint_id > 0) {
+        report_cut(r);
+    }
     ITEMS_RESERVE(&r->arena, status->aborted, RESTORE_LISTED_TRANSACTIONS);
     (void)log_each_aborted_txn(log, status->end_offset, INT64_MAX, list_aborted, r);
     bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
@@ -417,11 +436,12 @@ static int32_t described_epoch_at(const struct backup_partition *source, int64_t
 }
 
 /* Two logs that have the same leader epoch at an offset are equal up to that offset (KIP-101). */
-static bool diverges_from_plan(const struct log *log, const struct restore_plan *plan)
+static bool diverges_from_plan(const struct log *log, int64_t loaded_end,
+                               const struct restore_plan *plan)
 {
     const struct backup_partition *source = &plan->description;
-    int64_t end = MIN(log_assigned_end(log), source->end_offset);
-    if (end < log_assigned_end(log) && plan->omission[0] == '\0') {
+    int64_t end = MIN(loaded_end, source->end_offset);
+    if (end < loaded_end && plan->omission[0] == '\0') {
         return true;
     }
     int32_t epoch = described_epoch_at(source, end - 1);
@@ -450,6 +470,7 @@ static void apply_plan(struct partition_restore *r)
         /* The markers have begun, so the records that the source has added since do not count. */
         log_end_of_epoch(log, r->topic.first_leader_epoch - 1, &(int32_t){0},
                          &r->status.end_offset);
+        a->has_other_records = diverges_from_plan(log, r->status.end_offset, &a->plan);
         if (r->status.end_offset != source->end_offset) {
             a->plan.description.open_transactions.count = 0;
         }
@@ -459,7 +480,7 @@ static void apply_plan(struct partition_restore *r)
         a->error = ERR_FAIL(&a->text, ERR_STALE,
                             "the source's leader epoch has overtaken this "
                             "topic's; delete the topic and restore it again");
-    } else if (diverges_from_plan(log, &a->plan)) {
+    } else if (diverges_from_plan(log, log_assigned_end(log), &a->plan)) {
         a->error =
             ERR_FAIL(&a->text, ERR_STALE,
                      "the source's newest recovery point no longer has the records that were "
@@ -485,7 +506,8 @@ static enum err read_plan(struct partition_restore *r, const struct remote_call 
         struct restored_groups groups;
         RETURN_IF_ERROR(restore_read_cluster(call, &r->topic, &newest, &arena, &a->text));
         a->text.text[0] = '\0'; /* The restore of the offsets reports an accepted problem. */
-        RETURN_IF_ERROR(restore_plan_groups(call, &r->topic, &newest, &groups, &arena, &a->text));
+        RETURN_IF_ERROR(
+            restore_plan_groups(call, &r->topic, &newest, NULL, &groups, &arena, &a->text));
         from_offset = groups.from_offsets[r->target.partition];
     }
     return restore_plan_partition(call, &r->topic, r->target.partition, from_offset, &a->plan,

@@ -93,6 +93,14 @@ static void report_omissions(struct partition_restore *r)
     struct restore_attempt *a = &r->attempt;
     add_omission(r, wire_str(a->text.text));
     add_omission(r, a->groups.omission);
+    if (a->groups.limiting_partition >= 0) {
+        add_omission(r, wire_str(arena_printf(
+                            &a->arena,
+                            "partition %d lacks records that the chosen group offsets assume, so "
+                            "this topic's groups resume at older offsets; if an application writes "
+                            "to it from other topics, delete them all and restore them again",
+                            a->groups.limiting_partition)));
+    }
     int32_t count = 0;
     int32_t last = 0;
     for (int32_t i = 0; i < r->topic.partition_count; i++) {
@@ -131,7 +139,8 @@ static enum err read_groups(struct partition_restore *r, const struct remote_cal
     struct restore_attempt *a = &r->attempt;
     struct backup_cluster newest;
     RETURN_IF_ERROR(restore_read_cluster(call, &r->topic, &newest, &a->arena, &a->text));
-    return restore_plan_groups(call, &r->topic, &newest, &a->groups, &a->arena, &a->text);
+    return restore_plan_groups(call, &r->topic, &newest, a->partitions, &a->groups, &a->arena,
+                               &a->text);
 }
 
 void restore_commit_offsets(struct partition_restore *restore)

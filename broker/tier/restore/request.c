@@ -220,7 +220,8 @@ static enum err plan_offsets(struct restore_request *r, const struct remote_call
     if (r->topic.checkpoint_id == 0 && (!is_old_release || r->topic.at_ms > 0)) {
         RETURN_IF_ERROR(choose_checkpoint(r, call, newest, text));
     }
-    RETURN_IF_ERROR(restore_plan_groups(call, &r->topic, newest, &r->groups, &r->arena, text));
+    RETURN_IF_ERROR(
+        restore_plan_groups(call, &r->topic, newest, NULL, &r->groups, &r->arena, text));
     if (r->has_older_broker && r->groups.count == 0 && newest->time_ms > 0) {
         r->topic.checkpoint_id = 0; /* Nodes of release 0.10.0 can then take part. */
     }

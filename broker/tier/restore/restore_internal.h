@@ -28,8 +28,9 @@ struct restored_groups {
     } * items;
     int32_t count;
     int64_t *from_offsets; /* For each partition, the first record that a group may need, or -1. */
-    int64_t *needed_offsets;  /* Likewise, the first one that a group is known to need. */
-    struct wire_str omission; /* Why the backup lacks groups, or empty. */
+    int64_t *needed_offsets;    /* Likewise, the first one that a group is known to need. */
+    struct wire_str omission;   /* Why the backup lacks groups, or empty. */
+    int32_t limiting_partition; /* Its loaded log has ruled out a newer checkpoint, or -1. */
 };
 
 /* One try at loading the log or at restoring the offsets. A failure discards it. While a job runs,
@@ -45,8 +46,9 @@ struct restore_attempt {
     struct log_remote_state state; /* At the end of the borrowed segments. */
     bool replaces_log;             /* The log restarts there even if it is longer. */
     struct object_scan scan;
-    struct slice batches; /* The intact ones of the last downloaded block. */
-    bool found_damage;    /* In that block. `text` explains it, and on_gap accepts it. */
+    bool has_other_records; /* An earlier attempt has loaded records that `plan` does not have. */
+    struct slice batches;   /* The intact ones of the last downloaded block. */
+    bool found_damage;      /* In that block. `text` explains it, and on_gap accepts it. */
     struct restored_groups groups;
     restored_partition *partitions; /* All of the topic, for the committed offsets. */
     enum err error;                 /* Of the last job. */
@@ -96,10 +98,12 @@ struct partition_restore {
     int64_t next_producer_id;
 };
 
-/* groups.c. This blocks. `newest` is the source's description, from which `out` borrows. */
+/* groups.c. This blocks. `newest` is the source's description, from which `out` borrows.
+ * `loaded` has the rows of all partitions, or is NULL before their logs are loaded. */
 enum err restore_plan_groups(const struct remote_call *call, const restored_topic *topic,
-                             const struct backup_cluster *newest, struct restored_groups *out,
-                             struct arena *arena, struct err_text *text);
+                             const struct backup_cluster *newest, const restored_partition *loaded,
+                             struct restored_groups *out, struct arena *arena,
+                             struct err_text *text);
 
 /* request.c. These block. They return ERR_CORRUPT for a problem that `topic` does not accept. */
 enum err restore_plan_partition(const struct remote_call *call, const restored_topic *topic,

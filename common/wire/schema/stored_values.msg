@@ -109,6 +109,14 @@ data stored_restore_progress versions 0 flexible 0- key 20015
     first_offset int64 0-
   omission string 0-
   error_message string 0-
+  # One entry, if the log is loaded and the topic has a checkpoint. See `cuts` in describe_backup.msg.
+  cuts []cut 0- tag 10050 0-
+    time_ms int64 0-
+    stable_offset int64 0-
+    leader_epoch int32 0-
+    epochs []epoch 0-
+      leader_epoch int32 0-
+      offset int64 0-
 
 data stored_adopted_transaction versions 0 flexible 0- key 20025
   partition int32 0-
