@@ -101,7 +101,8 @@ enum kafka_error backup_rows_check_config(const struct controller *controller,
 }
 
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
-                              struct wire_str deleted_by, struct record_list *records)
+                              struct wire_str deleted_by, int32_t incomplete_count,
+                              struct record_list *records)
 {
     int64_t now_ms = env_retention_start_ms(controller->env);
     struct stored_deleted_backup row = {.expires_ms =
@@ -109,6 +110,7 @@ void backup_rows_keep_deleted(const struct controller *controller, const struct 
                                         .deleted_ms = now_ms,
                                         .name = wire_str(topic->name),
                                         .deleted_by = deleted_by,
+                                        .incomplete_partition_count = incomplete_count,
                                         .partition_count = topic->partition_count};
     stored_table_put(records, controller->image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->id),
                      &row);

@@ -18,7 +18,8 @@ enum kafka_error backup_rows_check_config(const struct controller *controller,
                                           struct err_text *text);
 /* Adds the one record that keeps those points. The table must not be full. */
 void backup_rows_keep_deleted(const struct controller *controller, const struct image_topic *topic,
-                              struct wire_str deleted_by, struct record_list *records);
+                              struct wire_str deleted_by, int32_t incomplete_count,
+                              struct record_list *records);
 /* Adds the removal of some of the rows that have expired or have lost their topic. */
 void backup_rows_prune(const struct controller *controller, struct record_list *records);
 /* Returns the names of the first topics that borrow this one's segments, with commas, or "". */

@@ -2,6 +2,7 @@
 
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
+#include "broker/controller/final_uploads.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/policies.h"
 
@@ -115,6 +116,7 @@ void controller_free(struct controller *controller)
         /* Only unlink the pending requests. Their submitters own and free them. */
     }
     tasks_drop(controller);
+    final_uploads_stop(controller);
     env_post_cancel(controller->env, &controller->completion);
     drop_active_state(controller);
     image_free(controller->committed);
@@ -180,6 +182,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
              "): %zu topic(s), %zu broker(s) at offset %" PRId64,
              controller->config.node_id, epoch, image_topic_count(controller->image),
              image_broker_count(controller->image), image_offset(controller->image));
+    final_uploads_start(controller);
     struct record_list records = {0};
     bootstrap_records(controller, &records);
     bool ok = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
@@ -209,6 +212,7 @@ void controller_deactivate(struct controller *controller)
     controller->epoch = -1;
     drop_active_state(controller);
     calls_reject_waiting(controller);
+    final_uploads_stop(controller);
 }
 
 bool controller_active(const struct controller *controller)

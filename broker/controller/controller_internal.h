@@ -101,7 +101,8 @@ struct controller {
     /* The tasks that wait for it: those of nodes, which go first, and those of clients. */
     struct list node_tasks;
     struct list client_tasks;
-    struct list deferred_tasks; /* see task_defer() */
+    struct list deferred_tasks;  /* see task_defer() */
+    struct list suspended_tasks; /* see task_suspend() */
     struct env_post resume;
     struct {
         struct list queue;     /* Only the first failover makes progress. */
@@ -140,6 +141,11 @@ struct controller {
     struct env_timer purge_timer;           /* See deleted_topics.h. */
     struct restore_sources restore_sources; /* A cache; update it before each use. */
     struct row_review row_review;
+    struct {
+        struct final_upload *by_id;
+        struct list waits;
+        struct env_timer timer;
+    } final_uploads;
     struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */
@@ -199,6 +205,10 @@ bool task_is_paused(const struct controller *controller);
  * must be one that may span batches, and must then return. */
 void task_defer(struct controller *controller);
 void tasks_resume_deferred(struct controller *controller);
+/* Lets other requests run until task_resume() is called with the result. The handler must return
+ * without records, and keep no pointer into the image. The result lasts as long as task_state(). */
+struct controller_task *task_suspend(struct controller *controller);
+void task_resume(struct controller_task *task);
 /* Returns the controller's image with the request's records so far, which must then not be
  * truncated. Returns NULL if the slice is full first, or if a record is invalid. */
 const struct image *task_apply_records(struct controller *controller);

@@ -1,6 +1,7 @@
 /* DeleteTopics, by name (v1-5) or by name or id (v6). A topic that a request names more than once
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include "broker/controller/deleted_topics.h"
+#include "broker/controller/final_uploads.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/delete_topics.h"
 
@@ -73,6 +74,7 @@ struct deletion {
     int32_t counted;
     int32_t handled;
     struct hold_budget budget;
+    struct final_upload_wait uploads;
 };
 
 static void release_deletion(void *state)
@@ -80,6 +82,7 @@ static void release_deletion(void *state)
     struct deletion *deletion = state;
     duplicates_free(&deletion->names);
     duplicates_free(&deletion->ids);
+    final_uploads_release(&deletion->uploads);
 }
 
 /* Returns the topic's name or id, whichever the request specifies. */
@@ -94,6 +97,17 @@ static struct duplicates *duplicates_of(struct deletion *deletion,
                                         const struct requested_topic *requested)
 {
     return requested->name.size >= 0 ? &deletion->names : &deletion->ids;
+}
+
+static void prepare_one(struct controller *controller, struct deletion *deletion,
+                        const struct requested_topic *requested)
+{
+    struct duplicates *duplicates = duplicates_of(deletion, requested);
+    const struct image_topic *topic = find_topic(controller, requested);
+    duplicates_count(duplicates, key_of(requested));
+    if (topic != NULL && !duplicates_contain(duplicates, key_of(requested))) {
+        final_uploads_add(controller, &deletion->uploads, topic);
+    }
 }
 
 static void delete_one(struct controller *controller, struct api_call *call, int32_t index,
@@ -163,8 +177,12 @@ void delete_topics_handle(struct controller *controller, struct api_call *call,
             return;
         }
         if (is_valid(&requested)) {
-            duplicates_count(duplicates_of(deletion, &requested), key_of(&requested));
+            prepare_one(controller, deletion, &requested);
         }
+    }
+    const struct delete_topics_request *request = call->request;
+    if (final_uploads_defer(controller, &deletion->uploads, request->timeout_ms)) {
+        return;
     }
     while (deletion->handled < requested_count(call) && task_may_continue(controller, 0)) {
         delete_one(controller, call, deletion->handled++, deletion, records);

@@ -15,6 +15,7 @@
 #include "broker/controller/deleted_topics.h"
 
 #include "broker/controller/backup_rows.h"
+#include "broker/controller/final_uploads.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
 #include "broker/controller/topic_purges.h"
@@ -259,16 +260,24 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
     if (held_topic_was_undeleted(controller->image, &topic->id)) {
         stored_table_delete(records, STORED_UNDELETED, UUID_TEXT(&topic->id));
     }
+    int32_t incomplete_count = final_uploads_count_incomplete(controller, topic);
     if (backup_rows_history_ms(controller, topic) > 0) {
         budget->backups++;
-        backup_rows_keep_deleted(controller, topic, deleter_of(call), records);
+        backup_rows_keep_deleted(controller, topic, deleter_of(call), incomplete_count, records);
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
+    const char *warning = incomplete_count == 0
+                              ? ""
+                              : arena_printf(call->arena,
+                                             "; its recovery points may lack the newest records of "
+                                             "%d partition%s, whose upload was not confirmed",
+                                             QUANTITY((int)incomplete_count));
     audit_about_topic(&controller->audit, topic->name);
-    controller_audit(controller, call, "deleted topic %s with %d partition%s%s", topic->name,
+    controller_audit(controller, call, "deleted topic %s with %d partition%s%s%s", topic->name,
                      QUANTITY((int)topic->partition_count),
-                     is_held != should_hold ? "; too many were deleted at once to hold it" : "");
+                     is_held != should_hold ? "; too many were deleted at once to hold it" : "",
+                     warning);
     return is_held;
 }
 
@@ -467,9 +476,13 @@ static void list_deleted_backups(struct controller *controller, struct api_call 
     }
     backups_index_sources(&controller->restore_sources, image);
     FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
-        int64_t expires_ms =
-            stored_table_number(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id));
-        topic->backup_expires_ms = MAX(expires_ms, 0);
+        struct stored_deleted_backup backup;
+        if (stored_row_read(
+                stored_table_find(image, STORED_DELETED_BACKUPS, UUID_TEXT(&topic->topic_id)),
+                call->arena, &backup)) {
+            topic->backup_expires_ms = backup.expires_ms;
+            topic->incomplete_partition_count = backup.incomplete_partition_count;
+        }
         topic->borrowers = wire_str(
             backup_rows_name_borrowers(&controller->restore_sources, image, &topic->topic_id,
                                        topic->partition_count, call->arena));
@@ -788,6 +801,20 @@ static bool is_undeleted(const struct image *image,
            (request->new_name.size <= 0 || wire_str_is(request->new_name, live->name));
 }
 
+/* Returns true if the request must first wait for the backup of the topic that it replaces. */
+static bool defer_replacement(struct controller *controller, const struct api_call *call,
+                              const struct held_topic *topic)
+{
+    struct wire_str name = ((const struct alter_deleted_topic_request *)call->request)->new_name;
+    const struct image_topic *replaced =
+        topic_lookup(controller->image, name.size > 0 ? name : topic->name);
+    struct final_upload_wait *wait = task_state(controller, sizeof *wait, final_uploads_release);
+    if (replaced != NULL) {
+        final_uploads_add(controller, wait, replaced);
+    }
+    return final_uploads_defer(controller, wait, 0);
+}
+
 void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records)
 {
@@ -808,7 +835,8 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
         return;
     }
     undelete_as_requested(controller, call, &topic, records);
-    if (response->error_code != KAFKA_NONE || request->validate_only) {
+    if (response->error_code != KAFKA_NONE || request->validate_only ||
+        defer_replacement(controller, call, &topic)) {
         record_list_truncate(records, 0);
         audit_discard(&controller->audit);
         return;

@@ -27,7 +27,7 @@ struct controller_task {
     int64_t items_left; /* What remains of the current slice. */
     int64_t since_us;   /* When the task was submitted, and later when it started. */
     bool is_paused;
-    bool is_deferred;
+    struct list *wait_list; /* If set, the paused task waits in that list until it is resumed. */
     bool is_handled;
     void *state;
     void (*release)(void *state);
@@ -187,7 +187,14 @@ void task_defer(struct controller *controller)
 {
     ASSERT(controller->task->api->may_span_batches);
     controller->task->is_paused = true;
-    controller->task->is_deferred = true;
+    controller->task->wait_list = &controller->deferred_tasks;
+}
+
+struct controller_task *task_suspend(struct controller *controller)
+{
+    controller->task->is_paused = true;
+    controller->task->wait_list = &controller->suspended_tasks;
+    return controller->task;
 }
 
 static void queue_task(struct controller_task *task)
@@ -197,6 +204,12 @@ static void queue_task(struct controller_task *task)
     list_push(task->api->is_from_node ? &controller->node_tasks : &controller->client_tasks,
               &task->node);
     env_post(controller->env, &controller->resume);
+}
+
+void task_resume(struct controller_task *task)
+{
+    ASSERT(task->wait_list == &task->controller->suspended_tasks);
+    queue_task(task);
 }
 
 void tasks_resume_deferred(struct controller *controller)
@@ -273,8 +286,9 @@ static void finish_task(struct controller_task *task)
     release_controller(controller);
     if (ok && task->is_paused) {
         record_list_truncate(&task->records, 0);
-        if (task->is_deferred) {
-            list_push(&controller->deferred_tasks, &task->node);
+        if (task->wait_list != NULL) {
+            scheduler_cancel_turn(&task->turn);
+            list_push(task->wait_list, &task->node);
         } else {
             queue_task(task);
         }
@@ -300,7 +314,7 @@ static void run_slice(struct controller_task *task)
     struct controller *controller = task->controller;
     bool is_atomic = !task->api->may_span_batches;
     task->items_left = controller_slice_items(controller);
-    task->is_deferred = false;
+    task->wait_list = NULL;
     /* A handler relies on having room for its first item. */
     task->is_paused = task->api->uses_policies &&
                       (!policies_load(controller, &task->items_left) || task->items_left <= 0);
@@ -312,7 +326,8 @@ static void run_slice(struct controller_task *task)
         task->records.count <= ATOMIC_RECORDS_MAX) {
         (void)task_apply_records(controller);
     }
-    if (task->is_paused && is_atomic) {
+    ASSERT(!is_atomic || task->wait_list == NULL || task->records.count == 0);
+    if (task->is_paused && is_atomic && task->wait_list == NULL) {
         scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
     } else {
         finish_task(task);
@@ -408,6 +423,7 @@ void tasks_init(struct controller *controller)
     list_init(&controller->node_tasks);
     list_init(&controller->client_tasks);
     list_init(&controller->deferred_tasks);
+    list_init(&controller->suspended_tasks);
     env_post_init(&controller->resume, on_resume);
 }
 
@@ -418,6 +434,7 @@ static void end_all_tasks(struct controller *controller, void (*end)(struct cont
     }
     list_splice(&controller->client_tasks, &controller->node_tasks);
     list_splice(&controller->client_tasks, &controller->deferred_tasks);
+    list_splice(&controller->client_tasks, &controller->suspended_tasks);
     LIST_FOREACH(node, &controller->client_tasks) {
         end(CONTAINER_OF(node, struct controller_task, node));
     }

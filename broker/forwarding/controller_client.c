@@ -15,6 +15,7 @@
 #include "broker/forwarding/envelope.h"
 #include "broker/forwarding/node_config_check.h"
 #include "broker/forwarding/relay.h"
+#include "broker/metadata/backups.h"
 #include "broker/quorum/quorum.h"
 #include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"
@@ -33,11 +34,18 @@ enum {
     ENVELOPE_OVERHEAD_BYTES = 256 /* An upper bound for its header, address and length fields. */
 };
 
+/* Responses arrive in order, so each kind of traffic has its own connection. */
+enum controller_traffic {
+    TRAFFIC_NODE,
+    TRAFFIC_CLIENTS,  /* Also the node's topic creations and restores, which queue with them. */
+    TRAFFIC_DELETIONS /* They may wait for the object store; see controller/final_uploads.c. */
+};
+
 struct controller_connection {
     int32_t id;
     char host[256];
     uint16_t port;
-    bool forwards; /* The connection carries topic creations, restores and client requests. */
+    enum controller_traffic traffic;
     struct node_client *peer;
 };
 
@@ -263,11 +271,22 @@ static void on_remote(void *ctx, const struct client_result *reply)
     }
 }
 
+static enum controller_traffic traffic_of(const struct api_call *call)
+{
+    if (call->api_key == WIRE_DELETE_TOPICS || call->api_key == WIRE_ALTER_DELETED_TOPIC) {
+        return TRAFFIC_DELETIONS;
+    }
+    return call->client != NULL || call->api_key == WIRE_CREATE_TOPICS ||
+                   call->api_key == WIRE_UPDATE_RESTORE
+               ? TRAFFIC_CLIENTS
+               : TRAFFIC_NODE;
+}
+
 /* Returns a connection to the leader's controller listener, or NULL if its address is unknown. The
  * quorum, the node's own requests and forwarded requests have separate connections, so that no
  * client can delay or interrupt heartbeats. */
 static struct node_client *client_for_leader(struct controller_client *client, int32_t leader,
-                                             bool forwards)
+                                             enum controller_traffic traffic)
 {
     struct quorum_endpoint at;
     if (!quorum_leader_endpoint(client->quorum, NULL, &at)) {
@@ -275,15 +294,14 @@ static struct node_client *client_for_leader(struct controller_client *client, i
     }
     FOR_EACH(connection, client->conns, client->conn_count) {
         if (connection->id == leader && connection->port == at.port &&
-            connection->forwards == forwards && strcmp(connection->host, at.host) == 0) {
+            connection->traffic == traffic && strcmp(connection->host, at.host) == 0) {
             return connection->peer;
         }
     }
     char name[320];
     struct controller_connection *connection =
         MEM_PUSH(client->conns, client->conn_count, client->conn_capacity);
-    *connection =
-        (struct controller_connection){.id = leader, .port = at.port, .forwards = forwards};
+    *connection = (struct controller_connection){.id = leader, .port = at.port, .traffic = traffic};
     memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
@@ -331,6 +349,10 @@ static struct client_request build_request(struct pending_call *pending, int64_t
         pending->envelope = envelope_wrap(outer->client, &pending->arena);
         /* The leader's process may have been replaced since it last answered a Fetch. */
         pending->envelope->history = quorum_history_field(pending->client->quorum, &pending->arena);
+    }
+    if (traffic_of(outer) == TRAFFIC_DELETIONS) {
+        /* A timeout closes the connection, which would cancel the deletions that are waiting. */
+        timeout_ms = MAX(timeout_ms, FINAL_UPLOAD_WAIT_MAX_MS + CALL_MIN_MS);
     }
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }
@@ -387,11 +409,8 @@ static void dispatch_call(struct pending_call *pending)
         return;
     }
     bool elsewhere = leader >= 0 && leader != client->settings->node_id;
-    /* The controller queues these requests of this node with those of clients. */
-    bool forwards = pending->outer->client != NULL ||
-                    pending->outer->api_key == WIRE_CREATE_TOPICS ||
-                    pending->outer->api_key == WIRE_UPDATE_RESTORE;
-    pending->remote = elsewhere ? client_for_leader(client, leader, forwards) : NULL;
+    pending->remote =
+        elsewhere ? client_for_leader(client, leader, traffic_of(pending->outer)) : NULL;
     if (pending->remote == NULL) {
         schedule_retry(pending);
         return;

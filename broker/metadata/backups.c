@@ -37,6 +37,13 @@ int64_t backups_history_ms(const struct image *image, const struct image_configs
                : 0;
 }
 
+int64_t backups_final_upload_offset(const struct image *image, const struct uuid *id)
+{
+    return image != NULL && stored_table_count(image, STORED_FINAL_UPLOADS) > 0
+               ? stored_table_number(image, STORED_FINAL_UPLOADS, UUID_TEXT(id))
+               : -1;
+}
+
 bool backups_keep_deleted(const struct image *image, const struct uuid *id)
 {
     return held_topic_exists(image, id) ||

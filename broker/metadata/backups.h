@@ -16,6 +16,11 @@ int64_t backups_target_ms(const struct image_configs *configs, int64_t default_m
 int64_t backups_history_ms(const struct image *image, const struct image_configs *configs,
                            int64_t default_ms);
 
+enum { FINAL_UPLOAD_WAIT_MAX_MS = 10000 };
+/* Returns the metadata offset since which a deletion has waited for the topic's backup, or -1. See
+ * controller/final_uploads.c. `image` may be NULL. */
+int64_t backups_final_upload_offset(const struct image *image, const struct uuid *id);
+
 /* Returns true if the topic is deleted, and a hold or its recovery points still need its objects.
  */
 bool backups_keep_deleted(const struct image *image, const struct uuid *id);

@@ -316,6 +316,11 @@ enum kafka_error replica_delete_records(struct replica *replica, int64_t *offset
 enum kafka_error replica_check_deletion(struct replica *replica, int64_t *offset);
 /* Calls tiered_partition_prepare_deletion() with a checked offset. False without a backup. */
 bool replica_back_up_before_deletion(struct replica *replica, int64_t *offset);
+/* Returns true while the topic's deletion waits for its backup. Producers must then not append. */
+bool replica_awaits_final_upload(const struct replica *replica);
+/* Calls tiered_partition_finish_backup(). Returns false without a backup, and until the replica has
+ * seen this result of backups_final_upload_offset(). */
+bool replica_finish_backup(struct replica *replica, int64_t request_offset);
 /* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
  * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);

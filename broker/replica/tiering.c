@@ -1,10 +1,24 @@
 /* Connects the online replicas of tiered topics to the tier module (KIP-405). */
+#include "broker/metadata/backups.h"
 #include "broker/replica/replica_internal.h"
 
 const char replica_tiering_disabled_message[] =
     "the topic is tiered, but this broker lacks remote.log.storage.system.enable=true, so it "
     "neither "
     "reads remote records nor applies retention; add the tiered storage settings and restart it";
+
+bool replica_awaits_final_upload(const struct replica *replica)
+{
+    return backups_final_upload_offset(replica->manager->image, &replica->key.topic_id) >= 0;
+}
+
+bool replica_finish_backup(struct replica *replica, int64_t request_offset)
+{
+    return replica->backup != NULL &&
+           backups_final_upload_offset(replica->manager->image, &replica->key.topic_id) ==
+               request_offset &&
+           tiered_partition_finish_backup(replica->backup);
+}
 
 static struct tiered_replica_state get_state(void *ctx)
 {

@@ -20,6 +20,7 @@
  * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
 #include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/server/final_upload_report.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
@@ -341,6 +342,7 @@ static void on_heartbeat(void *ctx, const void *body)
     int64_t delay_ms = log_position_report_prepare(broker, response);
     delay_ms = disk_usage_report_prepare(broker, response, delay_ms);
     delay_ms = purge_report_delay_ms(broker, delay_ms);
+    delay_ms = final_upload_report_delay_ms(broker, delay_ms);
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
@@ -466,6 +468,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     log_position_report_fill(broker, request);
     disk_usage_report_fill(broker, request);
     purge_report_fill(broker, request);
+    final_upload_report_fill(broker, request);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 
@@ -502,8 +505,9 @@ void broker_lifecycle_image_changed(struct broker *broker)
         broker_lifecycle_send_heartbeat(broker);
     }
     /* A broker in controlled shutdown cannot stop until all others have reported the metadata
-     * offset of its last change (KIP-841). */
-    if (self->phase == REGISTRATION_LIVE && count_peers(broker).shutting_down > 0) {
+     * offset of its last change (KIP-841). A topic's deletion also waits for heartbeats. */
+    if (self->phase == REGISTRATION_LIVE &&
+        (count_peers(broker).shutting_down > 0 || final_upload_report_is_due(broker))) {
         broker_lifecycle_send_heartbeat(broker);
     }
     /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost

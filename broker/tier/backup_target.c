@@ -154,6 +154,21 @@ bool tiered_partition_prepare_deletion(struct tiered_partition *partition, int64
     return true;
 }
 
+bool tiered_partition_finish_backup(struct tiered_partition *partition)
+{
+    if (!partition->ops->state(partition->replica).is_leader) {
+        return false;
+    }
+    int64_t end_offset = tiered_partition_backup(partition).end_offset;
+    if (end_offset >= 0 &&
+        MAX(end_offset, log_start(partition->log)) >= log_assigned_end(partition->log)) {
+        return true;
+    }
+    log_roll(partition->log);
+    tiered_partition_wake(partition);
+    return false;
+}
+
 /* An outage of the store must not fill the disk, so the wait ends with the target. */
 int64_t tiered_partition_retention_limit(const struct tiered_partition *partition,
                                          int64_t high_watermark)

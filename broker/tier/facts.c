@@ -89,6 +89,8 @@ static void gather_replica(const struct tiered_partition *partition, struct tier
     view->attached_ms = partition->start.attached_ms;
     view->settings = *state.settings;
     view->log = gather_log(partition, state.high_watermark);
+    view->log.awaits_final_upload =
+        backups_final_upload_offset(partition->tier->config.image, &partition->key.topic_id) >= 0;
     view->summary = partition->summary;
     view->damage = partition->damage;
     view->damage.rebuild_after_ms =

@@ -8,12 +8,15 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/backup.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/alter_policies.h"
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/take_over_topic.h"
@@ -996,6 +999,155 @@ static void a_deletion_uploads_first_but_survives_an_outage(void **state)
     assert_int_equal(delete_records("t", -1), 4);
 }
 
+static const partition_status *restore_own_topic(void)
+{
+    request.key_prefix = WIRE_STR_NULL;
+    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup_id);
+    request.name = wire_str("copy");
+    request.replication_factor = 1;
+    return restore()->partitions.items;
+}
+
+static void a_deleted_topic_has_its_newest_records(void **state)
+{
+    (void)state;
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", SEGMENT + 2);
+    brokers_delete_topic(f.cluster, "t");
+    assert_int_equal(restore_own_topic()->end_offset, SEGMENT + 2);
+    assert_int_equal(read_from("copy", 0), SEGMENT + 2);
+}
+
+static int32_t count_incomplete(int32_t via_id)
+{
+    struct list_deleted_topics_request body = {.name = wire_str("t"), .includes_backups = true};
+    const struct list_deleted_topics_response *response =
+        call(via_id, WIRE_LIST_DELETED_TOPICS, 0, &body);
+    assert_int_equal(response->topics.count, 1);
+    return response->topics.items->incomplete_partition_count;
+}
+
+static void an_open_transaction_does_not_block_the_final_upload(void **state)
+{
+    (void)state;
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms",
+                       "600000");
+    keep_history("t", "86400000");
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    brokers_produce(f.cluster, "t", 2);
+    brokers_delete_topic(f.cluster, "t");
+    assert_int_equal(count_incomplete(1), 0);
+    const partition_status *status = restore_own_topic();
+    assert_int_equal(status->end_offset, 3);
+    assert_int_equal(status->aborted_count, 1);
+
+    /* The transaction is still open after an undelete, although its record is only remote. */
+    call(1, WIRE_ALTER_DELETED_TOPIC, 0,
+         &(struct alter_deleted_topic_request){.topic_id = request.topic_id});
+    brokers_run(f.cluster, 3000);
+    brokers_produce(f.cluster, "t", 1);
+    tiered_await_local_start(f.cluster, 1, "t", 3);
+    brokers_cycle_power(f.cluster);
+    brokers_run(f.cluster, 3000);
+    assert_int_equal(list_committed(&f, -1), 0);
+    assert_true(fetch_committed(&f, 0)->records.size <= 0);
+    assert_int_equal(end_txn(&f, 3, 0, ABORT), KAFKA_NONE);
+    assert_string_equal(txn_state(&f), "CompleteAbort");
+    assert_int_equal(fetch_committed(&f, 0)->aborted_transactions.count, 1);
+}
+
+static void a_replaced_topic_has_its_newest_records(void **state)
+{
+    (void)state;
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms",
+                       "600000");
+    struct alter_deleted_topic_request body = {.topic_id = request.topic_id, .replace = true};
+    brokers_produce(f.cluster, "t", 1);
+    brokers_delete_topic(f.cluster, "t");
+    request.topic_id = brokers_create_topic(f.cluster, "t");
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", 2);
+    const struct alter_deleted_topic_response *response =
+        call(1, WIRE_ALTER_DELETED_TOPIC, 0, &body);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(restore_own_topic()->end_offset, 2);
+}
+
+/* Three brokers have "t", and one that is not the controller forwards its deletion. The store
+ * hangs. */
+static struct raw_conn *begin_stalled_deletion(int32_t *via_id, int32_t *correlation_id)
+{
+    three_brokers_free(f.cluster);
+    start_cluster(1, THREE_BROKERS);
+    request.topic_id = brokers_create_topic(f.cluster, "t");
+    keep_history("t", "86400000");
+    brokers_produce(f.cluster, "t", 2);
+    sim_store_set_fault(f.cluster->sim,
+                        (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .hangs = true});
+    *via_id = brokers_active_controller(f.cluster) % THREE_BROKERS + 1;
+    struct delete_topics_request body = {.timeout_ms = 60000};
+    *ITEMS_NEW(&f.arena, body.topic_names, 1) = wire_str("t");
+    struct raw_conn *conn = raw_conn_new(brokers_get(f.cluster, *via_id));
+    *correlation_id = raw_conn_send(conn, WIRE_DELETE_TOPICS, 5, &body);
+    brokers_run(f.cluster, 500);
+    assert_int_equal(brokers_produce_at(f.cluster, brokers_leader(f.cluster, "t"), "t"),
+                     KAFKA_NOT_LEADER_OR_FOLLOWER);
+    return conn;
+}
+
+static void await_deletion(struct raw_conn *conn, int32_t correlation_id)
+{
+    brokers_run(f.cluster, FINAL_UPLOAD_WAIT_MAX_MS);
+    const struct delete_topics_response *response =
+        raw_conn_receive(conn, WIRE_DELETE_TOPICS, 5, correlation_id, &f.arena);
+    assert_int_equal(response->responses.items->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+}
+
+static void a_failed_final_upload_is_reported_and_delays_only_deletions(void **state)
+{
+    (void)state;
+    int32_t via_id;
+    int32_t correlation_id;
+    struct raw_conn *conn = begin_stalled_deletion(&via_id, &correlation_id);
+    const struct list_deleted_topics_response *early =
+        call(via_id, WIRE_LIST_DELETED_TOPICS, 0, &(struct list_deleted_topics_request){0});
+    assert_int_equal(early->error_code, KAFKA_NONE);
+    brokers_run(f.cluster, 1000);
+    assert_non_null(brokers_partition(f.cluster, via_id, "t"));
+    await_deletion(conn, correlation_id);
+    assert_int_equal(count_incomplete(via_id), 1);
+}
+
+static void a_final_upload_survives_a_failover_of_the_controller(void **state)
+{
+    (void)state;
+    int32_t via_id;
+    int32_t correlation_id;
+    struct raw_conn *conn = begin_stalled_deletion(&via_id, &correlation_id);
+    int32_t controller_id = brokers_active_controller(f.cluster);
+    brokers_kill(f.cluster, controller_id);
+    tiered_set_outage(f.cluster, false);
+    await_deletion(conn, correlation_id);
+    brokers_start(f.cluster, controller_id);
+    assert_int_equal(count_incomplete(via_id), 0);
+    assert_int_equal(restore_own_topic()->end_offset, 2);
+}
+
+static void an_abandoned_deletion_lets_producers_continue(void **state)
+{
+    (void)state;
+    int32_t via_id;
+    struct raw_conn *conn = begin_stalled_deletion(&via_id, &(int32_t){0});
+    brokers_cycle_power(f.cluster);
+    raw_conn_free(conn);
+    brokers_await_isr(f.cluster, via_id, "t", THREE_BROKERS);
+    brokers_run(f.cluster, 3000);
+    brokers_produce(f.cluster, "t", 1);
+}
+
 static void a_repartition_topic_keeps_what_its_backup_lacks(void **state)
 {
     (void)state;
@@ -1252,6 +1404,12 @@ int main(void)
         RESTORE_TEST(an_idle_consumer_adds_no_checkpoints_with_a_default_target),
         RESTORE_TEST(deletions_force_a_limited_number_of_uploads),
         RESTORE_TEST(a_deletion_uploads_first_but_survives_an_outage),
+        RESTORE_TEST(a_deleted_topic_has_its_newest_records),
+        RESTORE_TEST(an_open_transaction_does_not_block_the_final_upload),
+        RESTORE_TEST(a_replaced_topic_has_its_newest_records),
+        RESTORE_TEST(a_failed_final_upload_is_reported_and_delays_only_deletions),
+        RESTORE_TEST(a_final_upload_survives_a_failover_of_the_controller),
+        RESTORE_TEST(an_abandoned_deletion_lets_producers_continue),
         RESTORE_TEST(a_repartition_topic_keeps_what_its_backup_lacks),
         RESTORE_TEST(an_earlier_time_selects_its_offsets_and_settings),
         RESTORE_TEST(last_segments_with_damaged_indexes_are_downloaded),

@@ -132,6 +132,22 @@ class RecoveryPoints(unittest.TestCase):
         self.assertIn('must be at least', self.command('cluster alter-config remote.backup.target.ms=0 --confirm cluster', 1))
         self.assertIn('for one broker', self.command('broker alter-config 1 remote.backup.target.ms=1h', 1))
 
+    def test_a_deletion_uploads_the_newest_records_or_says_so(self):
+        for topic in 'orders', 'late':
+            self.fill(topic, 'remote.backup.target.ms=1h')
+            self.wait_for_point(topic, 'end_offset', 0)
+            self.cluster.write(topic, 0, 'newest')
+        records = self.cluster.read('orders')
+        self.command('topic delete orders --confirm orders')
+        self.assertEqual(self.restored('orders', now()), records)
+        (self.store / 'one').rename(self.store / 'away')
+        (self.store / 'one').touch()
+        self.assertIn('may lack the newest records', ' '.join(self.command('topic delete late --confirm late', 1).split()))
+        self.assertEqual({row['topic']: row['incomplete_partitions'] for row in self.cluster.rows('topic list-deleted')},
+                         {'orders': 0, 'late': 1})
+        self.command('change undo last')
+        self.assertEqual(len(self.cluster.read('late')), 10)
+
     def test_a_purge_spares_borrowed_segments(self):
         records = self.fill('orders', TIERED, 'a', 'b')
         self.command('backup restore orders --as first --borrow --no-groups')

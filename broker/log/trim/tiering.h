@@ -73,7 +73,7 @@ struct log_export {
 
 /* Checks every batch of the closed segment at segment->base_offset in a job, and builds its indexes
  * from the batches. The caller zeroes `segment`, sets the inputs and keeps it at the same address.
- * It must not export records at or above the last stable offset.
+ * It must not export records at or above the high watermark.
  *
  * `done` runs once, later, unless log_export_free is called first. The file stays readable after
  * the log has deleted or closed it, but a truncation can still change its content. */

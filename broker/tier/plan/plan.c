@@ -55,7 +55,11 @@ static void plan_leader_upload(const struct tier_view *view, struct upload_plan 
     }
     bool replaces = offset == view->damage.repair_offset;
     plan->rolls_log = replaces && segment->later_segments == 0;
-    if (segment->is_closed && segment->end_offset <= view->log.stable_offset &&
+    /* A deletion stops the producers, so their transactions may never end. The description lists
+     * them as open, and they must not keep other records out of the backup. */
+    int64_t limit =
+        view->log.awaits_final_upload ? view->log.high_watermark : view->log.stable_offset;
+    if (segment->is_closed && segment->end_offset <= limit &&
         (replaces || view->settings.backup_target_ms > 0 ||
          has_reached_lag(&view->settings, segment, view->timestamp_ms))) {
         plan->kind = UPLOAD_LOCAL;

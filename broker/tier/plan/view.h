@@ -78,6 +78,7 @@ struct local_facts {
     int64_t local_start;
     int64_t high_watermark;
     int64_t stable_offset;
+    bool awaits_final_upload; /* The topic's deletion waits for the backup. */
     /* See log_highest_clean_offset(), log_mapped_offset() and log_removed_offset(). */
     int64_t clean_offset;
     int64_t mapped_offset;

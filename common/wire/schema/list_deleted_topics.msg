@@ -36,6 +36,8 @@ response list_deleted_topics_response versions 0 flexible 0- key 20010
     # The further partitions that would be lost if leaving_broker_id and all drained brokers were
     # removed, and of which that broker has a complete replica. Release 0.10.0 does not count them.
     stranded_partition_count int32 0- default -1 tag 10230 0-
+    # With includes_backups: the partitions whose final upload was not confirmed before the deletion.
+    incomplete_partition_count int32 0- tag 10240 0-
   backup_history_ms int64 0- tag 10000 0-  # How long the recovery points of the live topic `name` would be kept.
   confirms_purges bool 0- tag 10220 0-  # includes_purges was understood, so a purge that is not listed has finished.
   renamed_tiered_count int32 0- tag 10230 0-  # The live tiered topics whose remote segments have another name.

@@ -47,6 +47,7 @@ data stored_deleted_backup versions 0 flexible 0- key 20020
   name string 0-
   partition_count int32 0-
   deleted_by string 0- tag 10230 0-  # a principal
+  incomplete_partition_count int32 0- tag 10240 0-  # See list_deleted_topics.msg.
 
 # See purge_backup.msg.
 data stored_purge versions 0 flexible 0- key 20021

@@ -4,6 +4,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/model/time_format.h"
@@ -21,7 +22,7 @@ static enum err resolve_deletion(struct action_spec *spec, const struct model *m
 static bool is_held(const struct list_deleted_topics_response *held, const struct action_row *row)
 {
     return ARRAY_ANY(t, held->topics.items, held->topics.count,
-                     uuid_equal(&t->topic_id, &row->topic_id));
+                     uuid_equal(&t->topic_id, &row->topic_id) && t->expires_ms != 0);
 }
 
 static void read_held_topics(struct action_query *q, const void *response, UNUSED void *item)
@@ -40,6 +41,7 @@ static void query(struct action_query *q, const struct action_spec *spec,
     struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
     q->is_optional = true; /* The preview then promises nothing. */
     body->name = wire_str(arena_strdup(&q->arena, spec->topic));
+    body->includes_backups = true;
     body->leaving_broker_id = MODEL_NO_BROKER;
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
 }
@@ -61,9 +63,10 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     plan->possible = !t->internal;
     const struct list_deleted_topics_response *held = spec->queried;
     bool keeps_points = held != NULL && held->backup_history_ms > 0;
+    plan->needs_verification = keeps_points;
     if (keeps_points) {
         PLAN_DETAIL(plan, "backup",
-                    "its recovery points are kept for %s, but lack what is not uploaded yet",
+                    "its newest records are uploaded; its recovery points are kept for %s",
                     TEXT_AGE(held->backup_history_ms));
     }
     if (t->internal) {
@@ -113,6 +116,28 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
+static enum batch_step check_final_upload(struct action *a, const struct model *m,
+                                          char why[TEXT_MAX])
+{
+    const struct list_deleted_topics_response *deleted = a->spec.queried;
+    enum batch_step step = batch_advance(a, m, why);
+    if (step != BATCH_STEP_END || deleted == NULL) {
+        return step;
+    }
+    FOR_EACH_ITEM(t, deleted->topics) {
+        if (uuid_equal(&t->topic_id, &a->plan.rows->topic_id) &&
+            t->incomplete_partition_count > 0) {
+            action_leave_out(&a->plan, a->spec.topic, -1,
+                             "the final upload of %d partition%s, so the recovery points may lack "
+                             "the newest records%s",
+                             (int)t->incomplete_partition_count,
+                             text_plural(t->incomplete_partition_count),
+                             t->expires_ms != 0 ? "; `barnabas topic undelete` returns them" : "");
+        }
+    }
+    return step;
+}
+
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
     if (spec->entry->row_count != 1) {
@@ -130,4 +155,5 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 
 ACTION_KIND(action_topic_delete) = {DELETION, .arguments = {action_spec_set_topic},
                                     .resolve = resolve_deletion};
-const struct action_ops action_topic_hold = {DELETION, .query = query};
+const struct action_ops action_topic_hold = {DELETION, .query = query,
+                                             .advance = check_final_upload};

@@ -191,6 +191,9 @@ struct field_table held_topic_fields = TABLE(
         OUTPUT("expires_ms", TIME, "expires (UTC)", "Until then it is held, and can be undeleted")},
     {DERIVED(get_held_backup),
         OUTPUT("backup_expires_ms", TIME, "backup until", "Until then it has recovery points")},
+    {MEMBER(incomplete_partition_count),
+        OUTPUT("incomplete_partitions", COUNT, "incomplete",
+               "The partitions whose recovery points may lack the newest records")},
     {DERIVED(get_held_purge), OUTPUT("purge", TEXT, "purge", "What an unfinished purge waits for")},
 );
 #undef OWNER

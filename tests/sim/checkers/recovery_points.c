@@ -540,6 +540,27 @@ void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *t
     }
 }
 
+void recovery_points_check_final_upload(struct simulation *run, const struct uuid *topic_id,
+                                        int32_t index, int64_t end_offset)
+{
+    struct stored_deleted_backup deleted;
+    if (run->tiering == NULL ||
+        !read_row(run, STORED_DELETED_BACKUPS, &(struct backed_up_partition){.topic_id = *topic_id},
+                  &deleted) ||
+        deleted.incomplete_partition_count > 0) {
+        return;
+    }
+    const struct recovery_points *self = run->tiering->points;
+    if (!ARRAY_ANY(item, self->items, self->count,
+                   item->index == index && uuid_equal(&item->topic_id, topic_id) &&
+                       item->points.description.end_offset >= end_offset)) {
+        report_violation(&run->status,
+                         "data loss: the final upload of topic id %s was confirmed, but the backup "
+                         "of partition %d lacks the acknowledged offset %" PRId64,
+                         UUID_TEXT(topic_id), index, end_offset - 1);
+    }
+}
+
 /* Returns when the earlier points cease to keep objects, INT64_MAX for never, or -1 if they keep
  * none. A clock that was ahead may have set that time. */
 static int64_t history_end_ms(const struct simulation *run,

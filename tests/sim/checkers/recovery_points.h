@@ -24,6 +24,9 @@ void recovery_points_on_object(struct simulation *run, enum sim_store_op op, con
 void recovery_points_on_source_object(struct simulation *run, const char *key);
 /* Call this before a request to purge a deleted topic. Does nothing in a run without tiering. */
 void recovery_points_on_topic_purge(struct simulation *run, const struct uuid *topic_id);
+/* Checks that a deleted topic's backup reaches `end_offset`, if the cluster calls it complete. */
+void recovery_points_check_final_upload(struct simulation *run, const struct uuid *topic_id,
+                                        int32_t index, int64_t end_offset);
 
 /* Returns a random topic with recovery points, or a zero id. With `only_lasting`, it must
  * have earlier points that will not expire within a run. */

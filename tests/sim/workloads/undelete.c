@@ -8,6 +8,7 @@
  * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
  * - Records are reported as lost, or need an unclean election, only after a fault of a disk.
+ * - A deleted topic's backup has those records too, unless it is listed as incomplete.
  * - Finally no broker keeps the files of a purged topic. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -121,15 +122,23 @@ static int32_t oldest_leader_epoch(const struct undelete_workload *w, const stru
     return epoch > 0 ? epoch : 0;
 }
 
-/* Returns true if a live partition may have lost what it committed in that leader epoch. Without
+/* Returns true if a partition may have lost what it committed in that leader epoch. Without
  * fsync, that includes the election of the last known leader, if the controller has reported it. */
-static bool may_have_lost(const struct undelete_workload *w, const struct uuid *id, int32_t index,
-                          int32_t epoch)
+static bool may_have_lost_since(const struct undelete_workload *w, const struct uuid *id,
+                                int32_t index, int32_t epoch, int32_t clean_since_epoch)
 {
     const struct simulation *run = w->actor.simulation;
     return exempt(EXEMPT_UNDELETE_UNCLEAN_ELECTION,
-                  image_partition_of(image_of(w), id, index)->clean_since_epoch > epoch ||
+                  clean_since_epoch > epoch ||
                       (run->is_unsynced && election_checker_reported_after(run, id, index, epoch)));
+}
+
+/* The same for a live partition. */
+static bool may_have_lost(const struct undelete_workload *w, const struct uuid *id, int32_t index,
+                          int32_t epoch)
+{
+    return may_have_lost_since(w, id, index, epoch,
+                               image_partition_of(image_of(w), id, index)->clean_since_epoch);
 }
 
 static struct call *begin(struct undelete_workload *w, struct generation *g, int16_t key,
@@ -483,6 +492,19 @@ static void note_loss(struct undelete_workload *w, const struct generation *g, i
     }
 }
 
+static void check_final_upload(struct undelete_workload *w, const struct generation *g,
+                               int32_t index, int32_t clean_since_epoch)
+{
+    int64_t end_offset = 0;
+    FOR_EACH(record, g->records, g->count) {
+        if (record->partition == index &&
+            !may_have_lost_since(w, &g->id, index, record->leader_epoch, clean_since_epoch)) {
+            end_offset = MAX(end_offset, record->offset + 1);
+        }
+    }
+    recovery_points_check_final_upload(w->actor.simulation, &g->id, index, end_offset);
+}
+
 static void check_held(struct undelete_workload *w, struct generation *g)
 {
     const struct simulation *run = w->actor.simulation;
@@ -501,6 +523,7 @@ static void check_held(struct undelete_workload *w, struct generation *g)
         /* An old copy of a disk must cost nothing, unless it replaces the only complete replica. */
         w->had_disk_fault |=
             run->restoring && run->wiped != NULL && run->wiped->id == g->sole_holder[i];
+        check_final_upload(w, g, i, state.partitions.items[i].clean_since_epoch);
         if (holders == 0) {
             note_loss(w, g, i, "is listed as lost");
         }
