@@ -522,6 +522,8 @@ static void list_deleted(struct controller *controller, struct api_call *call)
     ARRAY_SORT(list.items, list.count, held_topic_compare_age);
     ITEMS_RESERVE(call->arena, response->topics,
                   list.count + stored_table_count(controller->image, STORED_TOPIC_PURGES) +
+                      stored_table_count(controller->image, STORED_RESTORES) +
+                      stored_table_count(controller->image, STORED_DELETED_BORROWERS) +
                       stored_table_count(controller->image, STORED_DELETED_BACKUPS));
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;

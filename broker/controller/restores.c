@@ -7,6 +7,7 @@
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/topic_purges.h"
 #include "broker/metadata/internal_topics.h"
 
 #include "broker/metadata/restores.h"
@@ -58,11 +59,14 @@ void restores_prune(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
     backups_index_sources(&controller->restore_sources, image);
+    size_t room = stored_table_room(image, STORED_DELETED_BORROWERS);
+    topic_purges_prune_sources(image, records);
     FOR_EACH_ROW(row, image, STORED_RESTORES, "") {
         struct uuid id = row->parts.topic_id;
         /* A topic that is restored from this one may borrow the segments of its source. */
         if (image_topic_by_id(image, &id) != NULL || backups_keep_deleted(image, &id) ||
-            backups_is_source(&controller->restore_sources, &id)) {
+            backups_is_source(&controller->restore_sources, &id) ||
+            !topic_purges_keep_source(image, row, &room, records)) {
             continue;
         }
         int32_t count = FIND_INDEX(i, INT32_MAX,

@@ -52,6 +52,63 @@ static bool borrows_segments(const struct image *image, const struct uuid *id)
     return false;
 }
 
+/* Returns true if the topic has left only borrowed segments, and no purge has reported them. */
+static bool find_deleted_borrower(const struct image *image, const struct uuid *id,
+                                  struct arena *arena, struct stored_deleted_borrower *out)
+{
+    struct stored_restore restore;
+    if (image_topic_by_id(image, id) != NULL || backups_keep_deleted(image, id) ||
+        held_topic_was_purged(image, id)) {
+        return false;
+    }
+    if (read_topic_row(image, STORED_DELETED_BORROWERS, id, arena, out)) {
+        return true;
+    }
+    if (!read_topic_row(image, STORED_RESTORES, id, arena, &restore) ||
+        !borrows_segments(image, id)) {
+        return false;
+    }
+    *out = (struct stored_deleted_borrower){image_offset(image), restore.name,
+                                            describe_source(image, id, arena)};
+    return true;
+}
+
+bool topic_purges_keep_source(const struct image *image, const struct stored_row *restore,
+                              size_t *room, struct record_list *records)
+{
+    LOCAL_ARENA(arena);
+    struct stored_deleted_borrower borrower;
+    if (!find_deleted_borrower(image, &restore->parts.topic_id, &arena, &borrower)) {
+        return true;
+    }
+    if (*room == 0) {
+        return false;
+    }
+    --*room;
+    stored_table_put(records, image, STORED_DELETED_BORROWERS, restore->key, &borrower);
+    return true;
+}
+
+DEFINE_ORDER(by_row_number, struct stored_row, COMPARE(a->number, b->number),
+             strcmp(a->key, b->key))
+
+void topic_purges_prune_sources(const struct image *image, struct record_list *records)
+{
+    if (stored_table_room(image, STORED_DELETED_BORROWERS) > 0) {
+        return;
+    }
+    AUTO_FREE struct stored_row *rows =
+        mem_array(stored_table_count(image, STORED_DELETED_BORROWERS), sizeof *rows);
+    size_t count = 0;
+    FOR_EACH_ROW(row, image, STORED_DELETED_BORROWERS, "") {
+        rows[count++] = *row;
+    }
+    ARRAY_SORT(rows, count, by_row_number);
+    FOR_EACH(row, rows, count / 2) {
+        stored_table_delete(records, STORED_DELETED_BORROWERS, row->key);
+    }
+}
+
 static struct uuid find_live_id(const struct image *image, struct wire_str name,
                                 struct arena *arena)
 {
@@ -79,6 +136,15 @@ static void release_topic(const struct image *image, const struct uuid *id,
     struct stored_deleted_backup backup;
     struct held_topic held;
     struct held_topic_state state;
+    struct stored_deleted_borrower borrower;
+    if (find_deleted_borrower(image, id, arena, &borrower)) {
+        purge->name = borrower.name;
+        purge->source = borrower.source;
+        purge->borrows = true;
+    }
+    if (stored_table_has(image, STORED_DELETED_BORROWERS, UUID_TEXT(id))) {
+        stored_table_delete(records, STORED_DELETED_BORROWERS, UUID_TEXT(id));
+    }
     if (read_topic_row(image, STORED_DELETED_BACKUPS, id, arena, &backup)) {
         purge->name = backup.name;
         purge->partition_count = backup.partition_count;
@@ -300,6 +366,27 @@ static void list_last_finished(struct controller *controller, struct api_call *c
     }
 }
 
+static void list_deleted_borrowers(const struct image *image, struct api_call *call,
+                                   enum stored_table table, struct wire_str word)
+{
+    struct list_deleted_topics_response *response = call->response;
+    FOR_EACH_ROW(row, image, table, "") {
+        struct stored_deleted_borrower borrower;
+        /* A failover can leave a topic in both tables. */
+        bool is_listed =
+            table == STORED_RESTORES && stored_table_has(image, STORED_DELETED_BORROWERS, row->key);
+        if (!is_listed &&
+            find_deleted_borrower(image, &row->parts.topic_id, call->arena, &borrower) &&
+            (wire_str_is(word, row->key) || wire_str_equal(word, borrower.name))) {
+            response->topics.items[response->topics.count++] =
+                (struct list_deleted_topics_response_topic){.name = borrower.name,
+                                                            .topic_id = row->parts.topic_id,
+                                                            .source = borrower.source,
+                                                            .borrows = true};
+        }
+    }
+}
+
 void topic_purges_list(struct controller *controller, struct api_call *call)
 {
     const struct image *image = controller->image;
@@ -320,6 +407,8 @@ void topic_purges_list(struct controller *controller, struct api_call *call)
         }
     }
     if (request->finished_purge_of.size > 0) {
+        list_deleted_borrowers(image, call, STORED_DELETED_BORROWERS, request->finished_purge_of);
+        list_deleted_borrowers(image, call, STORED_RESTORES, request->finished_purge_of);
         list_last_finished(controller, call, request->finished_purge_of);
     }
 }

@@ -126,6 +126,8 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                               .is_valid = is_valid_amount},
     [STORED_TOPIC_PURGES] = {"topic-purges", "-1070", 4096, STORED_BY_TOPIC,
                              .schema = &wire_stored_topic_purge},
+    [STORED_DELETED_BORROWERS] = {"deleted-borrowers", "-1071", 8192, STORED_BY_TOPIC,
+                                  .schema = &wire_stored_deleted_borrower},
     [STORED_ADOPTED_TRANSACTIONS] = {"adopted-transactions", "-1080", ADOPTION_TRANSACTIONS_MAX,
                                      STORED_BY_PART, .schema = &wire_stored_adopted_transaction},
 };

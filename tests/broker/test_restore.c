@@ -1273,6 +1273,29 @@ static void a_held_topic_keeps_its_rows_until_the_purge(void **state)
     assert_int_equal(count_rows(), 0);
 }
 
+static void the_source_of_a_borrower_is_known_after_its_hold(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct alter_deleted_topic_request purge = {.topic_id = restore()->topic_id, .purge = true};
+    struct list_deleted_topics_request list = {
+        .name = WIRE_STR_NULL, .includes_purges = true, .finished_purge_of = wire_str("t")};
+    brokers_set_topic_config(f.cluster, "t", "deleted.topic.retention.ms", "0");
+    brokers_delete_topic(f.cluster, "t");
+    for (int purges = 0; purges < 2; purges++) {
+        brokers_run(f.cluster, 30000);
+        assert_int_equal(count_rows(), 0);
+        const struct list_deleted_topics_response *listed =
+            call(1, WIRE_LIST_DELETED_TOPICS, 0, &list);
+        assert_int_equal(listed->topics.count, 1);
+        assert_int_equal(listed->topics.items->is_purged, purges);
+        assert_true(listed->topics.items->borrows);
+        assert_contains(listed->topics.items->source, UUID_TEXT(&request.topic_id));
+        call(1, WIRE_ALTER_DELETED_TOPIC, 0, &purge);
+    }
+}
+
 static void many_partitions_keep_the_download_slots_busy(void **state)
 {
     (void)state;
@@ -1417,6 +1440,7 @@ int main(void)
         RESTORE_TEST(a_take_over_downloads_once_and_passes_damage),
         RESTORE_TEST(a_take_over_keeps_aborted_records_hidden),
         RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
+        RESTORE_TEST(the_source_of_a_borrower_is_known_after_its_hold),
         RESTORE_TEST(many_partitions_keep_the_download_slots_busy),
         RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_restored_compacted_log_is_described_whole),

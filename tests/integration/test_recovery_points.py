@@ -165,3 +165,12 @@ class RecoveryPoints(unittest.TestCase):
         self.command('topic purge orders --confirm orders')
         self.assertEqual(list(self.store.glob('one/orders-*/*/*')), [])
         self.command('backup list second --verify')
+
+    def test_the_purge_of_an_unheld_topic_names_its_source(self):
+        self.fill('orders', TIERED, 'a')
+        for topic in 'first', 'second':
+            self.command('backup restore orders --as %s --borrow --no-groups remote.backup.target.ms=-1 deleted.topic.retention.ms=0' % topic)
+            self.command('topic delete %s --confirm %s' % (topic, topic))
+        for topic in 'second', 'first', 'first':
+            self.assertRegex(self.command('topic purge %s --unheld --confirm %s' % (topic, topic), 1),
+                             '(?s)borrowed segments were not erased.*until you purge orders')

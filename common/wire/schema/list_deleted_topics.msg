@@ -8,6 +8,7 @@ request list_deleted_topics_request versions 0 flexible 0- key 20010
   includes_purges bool 0- tag 10220 0-  # Then also lists the unfinished purges, with a deleted_ms of 0.
   # With includes_purges: a name or the text of an id, whose last finished purge is then the last entry.
   # A name does not select a purge that is older than the live topic of that name.
+  # The deleted topics of that name or id that have left only borrowed segments are listed too, with a deleted_ms of 0.
   finished_purge_of string 0- tag 10221 0-
   leaving_broker_id int32 0- default -1 tag 10230 0-  # See stranded_partition_count.
 response list_deleted_topics_response versions 0 flexible 0- key 20010

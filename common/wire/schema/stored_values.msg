@@ -72,6 +72,12 @@ data stored_topic_purge versions 0 flexible 0- key 20022
   borrows bool 0- tag 10220 0-  # See list_deleted_topics.msg.
   live_topic_id uuid 0- tag 10221 0-  # The topic that had the name at the last request by name, or zero.
 
+# A deleted topic that borrowed segments, and has neither a hold nor recovery points.
+data stored_deleted_borrower versions 0 flexible 0- key 20026
+  metadata_offset int64 0-  # When the row was added.
+  name string 0-
+  source string 0-  # See list_deleted_topics.msg.
+
 # describe_restores.msg explains the fields of the last two.
 data stored_restore versions 0 flexible 0- key 20014
   state int8 0-

@@ -63,6 +63,10 @@ bool held_topics_warn_stranded(const struct action_spec *spec, char out[TEXT_MAX
 
 char *held_topics_describe(const struct list_deleted_topics_response_topic *t, char out[TEXT_MAX])
 {
+    if (t->deleted_ms == 0) {
+        text_add(out, "id %s, not held", UUID_TEXT(&t->topic_id));
+        return out;
+    }
     text_add(out, "id %s, deleted %s, %d partition%s, %s", UUID_TEXT(&t->topic_id),
              time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
              text_plural(t->partition_count),

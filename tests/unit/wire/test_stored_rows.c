@@ -109,6 +109,8 @@ static const struct sample {
      "@v0:00000003000000000000000700000000000000050100",
      "@v0:00000003000000000000000700000000000000050100",
      "{'partition':3,'producerId':7,'firstOffset':5,'commits':true}"},
+    {STORED_DELETED_BORROWERS, "-1071", ID, "@v0:000000000000032c026f027300",
+     "@v0:000000000000032c026f027300", "{'metadataOffset':812,'name':'o','source':'s'}"},
     {STORED_DELETED_BACKUPS, "-1060", ID, "@v0:00000000000000090000000000000005026f0000000300",
      "@v0:00000000000000090000000000000005026f0000000300",
      "{'expiresMs':9,'deletedMs':5,'name':'o','partitionCount':3}"},
