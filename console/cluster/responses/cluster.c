@@ -353,6 +353,12 @@ static void forget_deleted_configs(struct model *draft, const struct model *old)
     draft->settings_count = kept;
 }
 
+DEFINE_ORDER(by_topic_name, struct metadata_response_topic,
+             a->name.size > 0 && b->name.size > 0
+                 ? memcmp(a->name.data, b->name.data, (size_t)MIN(a->name.size, b->name.size))
+                 : 0,
+             COMPARE(a->name.size, b->name.size));
+
 void apply_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms)
 {
     const struct model old = *draft;
@@ -362,9 +368,14 @@ void apply_metadata(struct model *draft, const struct metadata_response *r, int6
     }
     struct model_topic *t = model_set_topics(draft, MAX(r->topics.count, 0));
     int count = 0;
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        if (r->topics.items[i].name.size > 0) {
-            read_topic(draft, &t[count++], &old, &r->topics.items[i]);
+    size_t listed_count = (size_t)MAX(r->topics.count, 0);
+    AUTO_FREE struct metadata_response_topic *listed =
+        mem_dup(r->topics.items, listed_count * sizeof *listed);
+    ARRAY_SORT(listed, listed_count, by_topic_name);
+    FOR_EACH(from, listed, listed_count) {
+        /* Two entries with one name would both take over the old topic's partitions. */
+        if (from->name.size > 0 && (from == listed || !wire_str_equal(from[-1].name, from->name))) {
+            read_topic(draft, &t[count++], &old, from);
         }
     }
     draft->topic_count = count;

@@ -487,6 +487,27 @@ static void test_metadata_drops_repeated_replicas_and_deleted_configs(void **sta
     model_unref(m);
 }
 
+/* A partition that points to another topic than its own makes the next snapshot fail an assertion.
+ */
+static void test_metadata_drops_repeated_topics(UNUSED void **state)
+{
+    struct model *m = model_new();
+    struct metadata_response_partition partitions[] = {{.partition_index = 0},
+                                                       {.partition_index = 1}};
+    struct metadata_response_topic topic = {.name = wire_str("orders"),
+                                            .partitions = {partitions, 2}};
+    struct metadata_response_topic topics[] = {topic, {.name = wire_str("other")}, topic};
+    struct metadata_response response = {.topics = {topics, 3}, .cluster_id = WIRE_STR_NULL};
+    for (int poll = 0; poll < 2; poll++) {
+        apply_metadata(m, &response, 2000);
+        assert_int_equal(m->topic_count, 2);
+        FOR_EACH(p, m->topics[0].partitions, 2) {
+            assert_ptr_equal(p->topic, &m->topics[0]);
+        }
+    }
+    model_unref(m);
+}
+
 static void test_stale_high_watermark_gives_unknown_lag(void **state)
 {
     (void)state;
@@ -752,6 +773,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_metadata),
+        cmocka_unit_test(test_metadata_drops_repeated_topics),
         cmocka_unit_test(test_metadata_error_keeps_topics),
         cmocka_unit_test(test_eligible_leader_replicas),
         cmocka_unit_test(test_record_at_committed_offset),
