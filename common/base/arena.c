@@ -4,6 +4,21 @@
 
 #include "common/base/prelude.h"
 
+#ifdef __has_feature
+#if __has_feature(address_sanitizer)
+#define HAS_CLANG_ASAN
+#endif
+#endif
+
+/* AddressSanitizer sees only whole blocks, so the arena marks the bytes between its allocations. */
+#if defined(__SANITIZE_ADDRESS__) || defined(HAS_CLANG_ASAN)
+#include <sanitizer/asan_interface.h>
+enum { REDZONE_BYTES = 16 };
+#else
+#define ASAN_POISON_MEMORY_REGION(at, size)
+enum { REDZONE_BYTES = 0 };
+#endif
+
 /* The smallest and largest sizes of the blocks that an arena allocates from. Within this range,
  * each new block is an eighth of the arena's current size, which limits the unused space. Large
  * blocks are useful because malloc returns them to the operating system as soon as they are
@@ -25,7 +40,8 @@ struct arena_block {
 void *arena_alloc(struct arena *a, size_t size_bytes)
 {
     ASSERT(size_bytes <= SIZE_MAX / 2);
-    size_t size = (size_bytes + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+    size_t size =
+        (size_bytes + REDZONE_BYTES + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
     struct arena_block *b = a->blocks;
     /* A very large allocation fills a block of its own. calloc does not touch fresh pages, so a
      * caller that fills them in slices also pays for them in slices. */
@@ -44,6 +60,7 @@ void *arena_alloc(struct arena *a, size_t size_bytes)
     if (!is_large) {
         memset(p, 0, size);
     }
+    ASAN_POISON_MEMORY_REGION((char *)p + size_bytes, size - size_bytes);
     return p;
 }
 
