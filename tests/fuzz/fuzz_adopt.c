@@ -10,10 +10,9 @@
 #include "common/wire/messages/inspect_stray.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { STEPS_MAX = 8 };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Returns false at the end of the input. */
 static bool run_step(struct raw_conn *conn, struct uuid id, struct wire_in *in)
@@ -57,16 +56,24 @@ static void call_history(struct raw_conn *conn, struct wire_in in)
     ASSERT(result->unacknowledged_losses >= 0);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static struct three_brokers *cluster;
+static struct one_broker *broker;
+static struct uuid id;
+
+void fuzz_set_up(void)
 {
-    struct three_brokers *cluster = three_brokers_new(1, ONE_BROKER);
-    struct one_broker *broker = brokers_get(cluster, 1);
-    struct uuid id = brokers_create_topic(cluster, "t");
+    cluster = three_brokers_new(1, ONE_BROKER);
+    broker = brokers_get(cluster, 1);
+    id = brokers_create_topic(cluster, "t");
     brokers_produce(cluster, "t", 1);
     brokers_kill(cluster, 1);
     sim_disk_remove(broker->node, "/data/a/__cluster_metadata-0");
     nodes_format(broker, &(struct broker_format_options){.ignores_formatted = true,
                                                          .keeps_partitions = true});
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
+{
     LOCAL_BYTES(history);
     (void)sim_disk_get(broker->node, "/data/a/" HISTORY_FILE, &history);
     bytes_append(&history, data, size);
@@ -78,6 +85,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     call_history(conn, wire_in_of(data, size));
     raw_conn_free(conn);
+}
+
+void fuzz_tear_down(void)
+{
     three_brokers_free(cluster);
-    return 0;
 }

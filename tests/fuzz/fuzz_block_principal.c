@@ -6,17 +6,24 @@
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { STEPS_MAX = 16 };
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+static struct one_broker *broker;
+static struct raw_conn *admin;
+static struct raw_conn *eve;
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+void fuzz_set_up(void)
 {
-    struct arena arena = {0};
-    struct one_broker *broker = one_broker_new(1, NULL);
-    struct raw_conn *admin = raw_conn_new_as(broker, 9092, "admin");
-    struct raw_conn *eve = raw_conn_new_as(broker, 9092, "eve");
+    broker = one_broker_new(1, NULL);
+    admin = raw_conn_new_as(broker, 9092, "admin");
+    eve = raw_conn_new_as(broker, 9092, "eve");
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
+{
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(data, size);
     struct block_principal_request request;
     bool was_blocked = false;
@@ -37,9 +44,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         one_broker_run(broker, 100);
         ASSERT(list->error_code == KAFKA_NONE && eve->closed == was_blocked);
     }
+}
+
+void fuzz_tear_down(void)
+{
     raw_conn_free(eve);
     raw_conn_free(admin);
     one_broker_free(broker);
-    arena_free(&arena);
-    return 0;
 }

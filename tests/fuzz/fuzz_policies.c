@@ -9,10 +9,9 @@
 #include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { STEPS_MAX = 16 };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void compare_totals(struct raw_conn *conn, struct arena *arena)
 {
@@ -44,15 +43,22 @@ static void address_topics(struct incremental_alter_configs_request *request)
     }
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static struct one_broker *broker;
+static struct raw_conn *conn;
+
+void fuzz_set_up(void)
+{
+    broker = one_broker_new(1, NULL);
+    conn = raw_conn_new(broker);
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
 {
     static const int16_t apis[][2] = {{WIRE_ALTER_POLICIES, 0},
                                       {WIRE_CREATE_TOPICS, 5},
                                       {WIRE_INCREMENTAL_ALTER_CONFIGS, 1},
                                       {WIRE_DELETE_TOPICS, 5}};
-    struct arena arena = {0};
-    struct one_broker *broker = one_broker_new(1, NULL);
-    struct raw_conn *conn = raw_conn_new(broker);
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(data, size);
     for (int i = 0; i < STEPS_MAX; i++) {
         const int16_t *api = apis[(uint8_t)wire_get_i8(&in) % ARRAY_LENGTH(apis)];
@@ -68,8 +74,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         raw_conn_call(conn, api[0], api[1], request, &arena);
         compare_totals(conn, &arena);
     }
+}
+
+void fuzz_tear_down(void)
+{
     raw_conn_free(conn);
     one_broker_free(broker);
-    arena_free(&arena);
-    return 0;
 }

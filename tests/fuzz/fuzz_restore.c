@@ -11,26 +11,32 @@
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/update_restore.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { STEPS_MAX = 12, DELAY_UNIT_MS = 100, RECORDS = 2 * TIERED_SEGMENT_RECORDS + 1 };
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+static struct three_brokers *t;
+static struct one_broker *node;
+static struct uuid source;
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+void fuzz_set_up(void)
+{
+    t = tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.interval.ms=500", NULL});
+    node = brokers_get(t, 1);
+    source = tiered_create_topic(t, "t");
+    brokers_create_topic(t, "__consumer_offsets");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 5000);
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
 {
     static const int16_t keys[] = {WIRE_RESTORE_TOPIC, WIRE_DESCRIBE_RESTORES, WIRE_TAKE_OVER_TOPIC,
                                    WIRE_CLAIM_PREFIX,  WIRE_UPDATE_RESTORE,    WIRE_RESTORE_OFFSETS,
                                    WIRE_PURGE_BACKUP};
-    struct arena arena = {0};
-    struct three_brokers *t =
-        tiered_brokers_new(1, ONE_BROKER, (const char *[]){"remote.backup.interval.ms=500", NULL});
-    struct one_broker *node = brokers_get(t, 1);
-    struct uuid source = tiered_create_topic(t, "t");
-    struct uuid restored = {0};
-    brokers_create_topic(t, "__consumer_offsets");
-    brokers_produce(t, "t", RECORDS);
-    brokers_run(t, 5000);
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(data, size);
+    struct uuid restored = {0};
     for (int i = 0; i < STEPS_MAX; i++) {
         uint8_t control = (uint8_t)wire_get_i8(&in);
         int16_t key = keys[control % 8U % ARRAY_LENGTH(keys)];
@@ -62,7 +68,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         brokers_run(t, (int64_t)(control / 8) * DELAY_UNIT_MS);
     }
     ASSERT(brokers_read(t, 1, "t", 0) == RECORDS);
+}
+
+void fuzz_tear_down(void)
+{
     three_brokers_free(t);
-    arena_free(&arena);
-    return 0;
 }

@@ -11,10 +11,9 @@
 #include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_self_healing.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { BROKERS = 3, STEPS_MAX = 16, DELAY_UNIT_MS = 100 };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct nodes *start_cluster(void)
 {
@@ -58,22 +57,32 @@ static bool run_step(struct nodes *nodes, struct raw_conn *conn, struct wire_in 
     return true;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static struct nodes *nodes;
+static struct raw_conn *conn;
+
+void fuzz_set_up(void)
 {
-    struct arena arena = {0};
-    struct nodes *nodes = start_cluster();
-    struct raw_conn *conn = raw_conn_new(&nodes->items[0]);
+    LOCAL_ARENA(arena);
+    nodes = start_cluster();
+    conn = raw_conn_new(&nodes->items[0]);
     struct create_topics_request_topic topic = {
         .name = wire_str("t"), .num_partitions = 3, .replication_factor = 2};
     raw_conn_call(conn, WIRE_CREATE_TOPICS, 7,
                   &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 5000},
                   &arena);
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
+{
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(data, size);
     for (int i = 0; i < STEPS_MAX && run_step(nodes, conn, &in, &arena); i++) {
     }
     ASSERT(image_partition_count(nodes->items[0].broker->image) == 3);
+}
+
+void fuzz_tear_down(void)
+{
     raw_conn_free(conn);
     nodes_free(nodes);
-    arena_free(&arena);
-    return 0;
 }

@@ -14,11 +14,10 @@
 #include "common/wire/messages/purge_set_aside.h"
 #include "common/wire/messages/read_set_aside.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/fuzz/forked_runs.h"
 
 enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8, RENAMES = 128 };
 enum { SET_ASIDE_STEP = 0xfe };
-
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* An empty name stands for the first listed item. Returns false at the end of the input. */
 static bool run_set_aside_step(struct raw_conn *conn, struct wire_in *in, struct arena *arena)
@@ -93,17 +92,26 @@ static bool run_step(struct raw_conn *conn, struct wire_in *in, struct arena *ar
     return true;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static struct one_broker *broker;
+static struct raw_conn *conn;
+
+void fuzz_set_up(void)
 {
-    struct arena arena = {0};
-    struct one_broker *broker = one_broker_new(1, NULL);
-    struct raw_conn *conn = raw_conn_new(broker);
+    broker = one_broker_new(1, NULL);
+    conn = raw_conn_new(broker);
+}
+
+void fuzz_run(const uint8_t *data, size_t size)
+{
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(data, size);
     for (int i = 0; i < STEPS_MAX && run_step(conn, &in, &arena); i++) {
     }
     one_broker_run(broker, 3000); /* The broker carries out the purges. */
+}
+
+void fuzz_tear_down(void)
+{
     raw_conn_free(conn);
     one_broker_free(broker);
-    arena_free(&arena);
-    return 0;
 }
