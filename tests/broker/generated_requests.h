@@ -71,6 +71,10 @@ void request_set_number(const struct wire_field *field, void *at, int64_t value)
 bool route_serves(enum route route, const struct api_row *row);
 
 struct populated_broker *populated_broker_new(int32_t size);
+/* `overrides` is a NULL-terminated list of "KEY=VALUE" settings. */
+struct populated_broker *populated_broker_new_with(int32_t size, const char *const *overrides);
+/* Kills the broker and starts it again. */
+void populated_broker_restart(struct populated_broker *b);
 void populated_broker_free(struct populated_broker *b);
 /* Adds ACLs that deny every operation to the client that uses this route. */
 void populated_broker_deny_all(struct populated_broker *b, enum route route);

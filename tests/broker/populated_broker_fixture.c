@@ -215,9 +215,31 @@ static void add_share_group(struct populated_broker *b)
     assert_int_equal(reset->error_code, KAFKA_NONE);
 }
 
+/* The messages are formatted, so that the sanitizers check their arguments. */
+static void watch_log(struct populated_broker *b)
+{
+    *sim_node_env(b->node->node)->logger =
+        (struct logger){.level = LOGGER_INFO, .sink = note_fault, .ctx = b};
+}
+
+void populated_broker_restart(struct populated_broker *b)
+{
+    sim_node_crash(b->node->node, SIM_KILL);
+    broker_free(b->node->broker);
+    sim_node_restart(b->node->node);
+    watch_log(b);
+    one_broker_start(b->node);
+    one_broker_run(b->node, 500); /* The coordinators load their logs. */
+}
+
 struct populated_broker *populated_broker_new(int32_t size)
 {
-    static const char *const settings[] = {
+    return populated_broker_new_with(size, (const char *[]){NULL});
+}
+
+struct populated_broker *populated_broker_new_with(int32_t size, const char *const *overrides)
+{
+    const char *settings[32] = {
         "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
         "controller.listener.names=CONTROLLER",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -228,15 +250,18 @@ struct populated_broker *populated_broker_new(int32_t size)
         "group.consumer.max.session.timeout.ms=900000",
         "group.consumer.session.timeout.ms=900000",
         NULL};
+    for (int at = FIND_INDEX(i, ARRAY_LENGTH(settings), settings[i] == NULL); *overrides != NULL;
+         at++) {
+        ASSERT(at + 1 < (int)ARRAY_LENGTH(settings));
+        settings[at] = *overrides++;
+    }
     struct populated_broker *b = mem_zalloc(sizeof *b);
     b->node = one_broker_new(1, settings);
     b->size = size;
     b->topic_ids = arena_array(&b->arena, (size_t)size, sizeof *b->topic_ids);
     b->member_ids = arena_array(&b->arena, (size_t)size, sizeof *b->member_ids);
     b->producer_ids = arena_array(&b->arena, (size_t)size, sizeof *b->producer_ids);
-    /* The messages are formatted, so that the sanitizers check their arguments. */
-    *sim_node_env(b->node->node)->logger =
-        (struct logger){.level = LOGGER_INFO, .sink = note_fault, .ctx = b};
+    watch_log(b);
     add_topics(b);
     submit_generated(b, WIRE_CREATE_ACLS, 3, "creations");
     submit_generated(b, WIRE_ALTER_CLIENT_QUOTAS, 1, "entries");

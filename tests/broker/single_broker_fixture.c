@@ -71,6 +71,14 @@ static void create_topic(struct one_broker *b)
     arena_free(&arena);
 }
 
+void one_broker_start(struct one_broker *b)
+{
+    b->ready = false;
+    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    wait_flag(b, &b->ready);
+}
+
 struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides)
 {
     struct one_broker *b = mem_zalloc(sizeof *b);
@@ -92,9 +100,7 @@ struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides)
     if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
-    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
-    wait_flag(b, &b->ready);
+    one_broker_start(b);
     create_topic(b);
     return b;
 }

@@ -45,6 +45,8 @@ struct raw_conn {
 /* Starts a broker, waits until it is ready and creates topic "t". `overrides` is NULL or a
  * NULL-terminated list of "KEY=VALUE" settings. */
 struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides);
+/* Starts the broker again after a crash, and waits until it is ready. */
+void one_broker_start(struct one_broker *b);
 /* Frees the fixture, first killing the broker if it is still running. */
 void one_broker_free(struct one_broker *b);
 void one_broker_run(struct one_broker *b, int64_t for_ms);

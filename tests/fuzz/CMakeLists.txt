@@ -71,3 +71,10 @@ fuzz_target(fuzz_security_command SOURCES fuzz_security_command.c USES console_m
 fuzz_target(fuzz_operator_files SOURCES fuzz_operator_files.c USES console_app base)
 fuzz_target(fuzz_client_auth SOURCES fuzz_client_auth.c USES console_config sasl_client base)
 fuzz_target(fuzz_regex SOURCES fuzz_regex.c USES regex)
+fuzz_target(fuzz_telemetry SOURCES fuzz_telemetry.c USES telemetry)
+fuzz_target(fuzz_policy_rule SOURCES fuzz_policy_rule.c USES controller)
+fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_cluster PkgConfig::JANSSON)
+fuzz_target(fuzz_handlers SOURCES fuzz_handlers.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
+            ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_console_responses SOURCES fuzz_console_responses.c message_edits.c step_mutator.c ../console/simulation/environment.c
+            USES fuzz_untraced console_cluster console_recording console_environment test_rng)

@@ -223,8 +223,9 @@ struct net_conn *simulated_connection_options_connect(struct connection_options 
 {
     (void)options, (void)net, (void)host, (void)max_frame_bytes;
     struct net_conn *conn = mem_zalloc(sizeof *conn);
-    *conn = (struct net_conn){.broker = port,
-                              .started_ms = world->brokers[port - 1].started_ms,
+    int32_t broker = port >= 1 && port <= WORLD_BROKERS ? port : WORLD_BROKERS;
+    *conn = (struct net_conn){.broker = broker,
+                              .started_ms = world->brokers[broker - 1].started_ms,
                               .callbacks = callbacks,
                               .ctx = ctx};
     add_event((struct event){
