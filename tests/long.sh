@@ -3,7 +3,7 @@
 #
 #   tests/long.sh [SUITE...]
 #
-#   fuzz         every fuzzer; failing inputs are saved in build/fuzz/found
+#   fuzz         every fuzzer, at a minimum rate of inputs per CPU second; failing inputs are saved in build/fuzz/found
 #   sim          many simulator seeds
 #   mutants      every deliberate fault in tests/mutants must be caught
 #   exhaustive   the C tests labelled "exhaustive" and the simulator under sanitizers, and test_request_work under Valgrind
