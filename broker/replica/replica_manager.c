@@ -107,7 +107,7 @@ static void apply_retention(struct replica *replica)
     if (is_full) {
         follower_request_log_start(replica);
     }
-    if (!may_delete && start == log_assigned_end(replica->log)) {
+    if (start == log_assigned_end(replica->log)) {
         log_roll(replica->log); /* The active segment has only deleted records. */
     }
     int64_t limit = tiered_partition_retention_limit(replica->backup, replica->high_watermark);

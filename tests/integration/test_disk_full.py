@@ -183,6 +183,17 @@ class DiskFull(Disk, unittest.TestCase):
         self.broker.kcat('-P', '-t', 'new', '-X', 'acks=all', data=b'y\n')
         self.assertEqual(self.broker.kcat('-C', '-t', 'new', '-e', '-q'), b'y\n')
 
+    def test_truncation_frees_the_active_segment(self):
+        """In 0.10.0, a leader kept that segment until segment.ms had passed."""
+        self.broker.command('topic', 'create', 'old', '1', '1', 'segment.bytes=1GB')
+        lines = (b'x' * 5000 + b'\n') * 2000
+        self.broker.kcat('-P', '-t', 'old', data=lines)
+        self.fill(leave=100000)
+        subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'old', '-X', 'retries=0'], input=lines, capture_output=True)
+        self.assertIn(self.data + ' is full', self.broker.log())
+        self.broker.command('topic', 'truncate', 'old', '--confirm', 'old')
+        self.wait('a write', lambda: self.produce_one('old', '-X', 'retries=0', '-X', 'message.timeout.ms=5000').returncode == 0)
+
 
 class FullDiskInCluster(Disk, unittest.TestCase):
     def test_follower_leaves_isr_and_moves_to_another_disk(self):
