@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "broker/config/remote_storage_config.h"
 #include "broker/setup/setup_internal.h"
 #include "common/base/node_files.h"
 
@@ -82,6 +83,30 @@ static enum broker_exit check_ports_and_limits(struct setup *setup)
     return BROKER_EXIT_OK;
 }
 
+/* The unit cannot create a directory outside its ReadWritePaths. */
+static enum broker_exit check_store_dir(struct setup *setup)
+{
+    struct remote_storage_config config = remote_storage_config_get(setup->settings);
+    if (!setup->is_service || !(setup->settings->roles & BROKER_ROLE_BROKER) ||
+        config.store.kind != OBJECT_STORE_DIRECTORY || config.store.root == NULL) {
+        return BROKER_EXIT_OK;
+    }
+    const char *dir = host_resolve_path(&setup->arena, config.store.root);
+    if (config.store.root[0] != '/' || dir[strspn(dir, NODE_PATH_CHARACTERS)] != '\0') {
+        return SETUP_FAIL(
+            setup, BROKER_EXIT_USAGE,
+            "rsm.config.storage.root=%s: use an absolute path of letters, digits and /._-+@",
+            config.store.root);
+    }
+    if (access(dir, F_OK) != 0) {
+        SETUP_WARN("rsm.config.storage.root: cannot access %s (%s): mount it, or create it for the "
+                   "user " SYSTEMD_UNIT_USER ", and restart the node",
+                   dir, strerror(errno));
+    }
+    setup->store_dir = dir;
+    return BROKER_EXIT_OK;
+}
+
 /* systemd keeps restarting a node that lacks its disk. It must not do so during the format. */
 static enum broker_exit end_restarts(struct setup *setup)
 {
@@ -95,13 +120,17 @@ static enum broker_exit end_restarts(struct setup *setup)
 
 static enum err configure_unit(struct setup *setup)
 {
-    const char **paths = arena_array(&setup->arena, setup->dir_count, sizeof *paths);
-    for (size_t i = 0; i < setup->dir_count; i++) {
-        paths[i] = host_resolve_path(&setup->arena, setup->dirs[i].facts.path);
+    const char **paths = arena_array(&setup->arena, setup->dir_count + 1, sizeof *paths);
+    size_t count = 0;
+    FOR_EACH(dir, setup->dirs, setup->dir_count) {
+        paths[count++] = host_resolve_path(&setup->arena, dir->facts.path);
+    }
+    if (setup->store_dir != NULL) {
+        paths[count++] = setup->store_dir;
     }
     LOCAL_BYTES(drop_in);
     bool is_changed = false;
-    systemd_unit_format_drop_in(paths, setup->dir_count, &drop_in);
+    systemd_unit_format_drop_in(paths, count, &drop_in);
     RETURN_IF_ERROR(file_make_directory(dirname(arena_strdup(&setup->arena, SYSTEMD_UNIT_DROP_IN)),
                                         file_access_own(0755), &setup->error));
     RETURN_IF_ERROR(file_update(SYSTEMD_UNIT_DROP_IN, (const char *)drop_in.data,
@@ -180,8 +209,8 @@ static enum broker_exit report_result(struct setup *setup)
 enum broker_exit setup_run(struct env_fs *fs, const struct setup_options *options)
 {
     typedef enum broker_exit step_fn(struct setup * setup);
-    static step_fn *const checks[] = {choose_paths, node_config_load, check_name, data_dirs_check,
-                                      check_ports_and_limits};
+    static step_fn *const checks[] = {choose_paths,    node_config_load, check_name,
+                                      data_dirs_check, check_store_dir,  check_ports_and_limits};
     static step_fn *const changes[] = {end_restarts, node_config_install, data_dirs_format,
                                        start_node, report_result};
     struct setup setup = {.options = options, .fs = fs};

@@ -48,6 +48,7 @@ struct setup {
 
     struct setup_dir *dirs; /* log.dirs, followed by metadata.log.dir if it is another one */
     size_t dir_count;
+    const char *store_dir; /* rsm.config.storage.root if the unit must write there, or NULL */
     bool is_running;
     bool is_changed;
     bool needs_reload;
