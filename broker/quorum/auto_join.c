@@ -121,20 +121,25 @@ static void on_update_voter_response(struct quorum *quorum, struct quorum_peer *
 void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     enum kafka_error error = KAFKA_NONE;
+    struct wire_str message = WIRE_STR_NULL;
     peer->retry_at_ms = 0; /* resume fetching immediately */
     if (peer->api_key == WIRE_UPDATE_RAFT_VOTER) {
         error = ((const struct update_raft_voter_response *)response)->error_code;
         on_update_voter_response(quorum, peer, response);
     } else if (peer->api_key == WIRE_ADD_RAFT_VOTER) {
         error = ((const struct add_raft_voter_response *)response)->error_code;
+        message = ((const struct add_raft_voter_response *)response)->error_message;
     } else {
         error = ((const struct remove_raft_voter_response *)response)->error_code;
+        message = ((const struct remove_raft_voter_response *)response)->error_message;
     }
     if (error != KAFKA_NONE) {
         env_warn(quorum->env,
                  "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
-                 ": %s",
-                 peer->voter.id, quorum->config.node_id, kafka_error_name(error));
+                 ": %s%s%.*s",
+                 peer->voter.id, quorum->config.node_id, kafka_error_name(error),
+                 message.size > 0 ? ": " : "", MAX(message.size, 0),
+                 message.size > 0 ? message.data : "");
     }
 }
 

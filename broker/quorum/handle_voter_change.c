@@ -8,14 +8,16 @@
  *
  * Failure modes: REQUEST_TIMED_OUT is returned if another change is uncommitted, the leader has
  * committed nothing in its epoch, the new voter is unreachable or lagging, a removal would leave no
- * live majority, or the record does not commit in time. NOT_LEADER_OR_FOLLOWER is returned if the
- * leader resigns. In the last two cases the change may still commit. */
+ * live majority, two nodes run with the voter's ID, or the record does not commit in time.
+ * NOT_LEADER_OR_FOLLOWER is returned if the leader resigns. In the last two cases the change may
+ * still commit. */
 #include "broker/quorum/handle_voter_change.h"
 
 #include "broker/quorum/peer_table.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/quorum/voter_history.h"
 #include "broker/quorum/voter_set.h"
+#include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/api_versions.h"
@@ -314,6 +316,21 @@ static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
     return 2 * up > left;
 }
 
+/* Returns true if the voter runs at the same time as another node with its ID. With auto-join, that
+ * node takes the voter for its own former disk. Kafka has no such check. */
+static bool runs_beside_duplicate(struct quorum *quorum, const struct quorum_voter *voter)
+{
+    int64_t since_ms = env_now_ms(quorum->env) - quorum_majority_timeout_ms(quorum);
+    const struct quorum_peer *peer = quorum_find_voter(quorum, voter->id);
+    ASSERT(peer != NULL);
+    return peer->last_contact_ms >= since_ms &&
+           ARRAY_ANY(other, quorum->leader.observers, quorum->leader.observer_count,
+                     other->id == voter->id &&
+                         !uuid_equal(&other->progress.directory_id, &voter->directory_id) &&
+                         other->fetched_at_ms >= since_ms &&
+                         other->first_fetched_at_ms < peer->last_contact_ms);
+}
+
 static enum kafka_error validate_remove(struct quorum *quorum,
                                         const struct remove_raft_voter_request *request,
                                         struct err_text *why)
@@ -333,6 +350,13 @@ static enum kafka_error validate_remove(struct quorum *quorum,
                                 "match the request, or it is the only voter",
                 request->voter_id);
         return KAFKA_VOTER_NOT_FOUND;
+    }
+    if (runs_beside_duplicate(quorum, voter)) {
+        err_set(why,
+                "node.id %" PRId32 " is in use by a running voter and by another node; stop one of "
+                                   "them (" RUNBOOK_DUPLICATE_NODE ")",
+                voter->id);
+        return KAFKA_REQUEST_TIMED_OUT;
     }
     if (!has_live_majority(quorum, request->voter_id)) {
         err_set(why, "removing this voter would leave the quorum without a live majority; restart "

@@ -79,7 +79,9 @@ void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
     struct quorum_observer *observer = quorum_find_observer(quorum, id, directory_id);
     if (observer == NULL) {
         observer = allocate_observer(quorum);
-        *observer = (struct quorum_observer){.id = id, .progress = quorum_unknown_progress};
+        *observer = (struct quorum_observer){.id = id,
+                                             .first_fetched_at_ms = env_now_ms(quorum->env),
+                                             .progress = quorum_unknown_progress};
     }
     observer->progress.directory_id = *directory_id;
     observer->fetched_at_ms = env_now_ms(quorum->env);

@@ -156,8 +156,9 @@ struct quorum_progress {
 };
 
 struct quorum_observer {
-    int32_t id;            /* node ID; unique only together with the directory ID */
-    int64_t fetched_at_ms; /* the time of the observer's latest fetch (monotonic clock) */
+    int32_t id;                  /* node ID; unique only together with the directory ID */
+    int64_t first_fetched_at_ms; /* the time of its first fetch (monotonic clock) */
+    int64_t fetched_at_ms;       /* the time of the observer's latest fetch (monotonic clock) */
     struct quorum_progress progress;
 };
 

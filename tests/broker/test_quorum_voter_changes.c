@@ -3,6 +3,7 @@
 #include "tests/broker/quorum_fixture.h"
 
 #include "broker/quorum/peer_table.h"
+#include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 
 static struct cluster cluster;
@@ -281,6 +282,34 @@ static void a_controller_joins_by_itself(void **state)
     cluster_destroy(&cluster);
 }
 
+/* In 0.10.0, the second node removed the running voter before it exited. */
+static void a_duplicate_does_not_replace_a_running_voter(void **state)
+{
+    (void)state;
+    cluster_init_dynamic(&cluster, 7, 3, 0);
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 20000);
+    struct member *voter = cluster_other_voter(&cluster, cluster_leader(&cluster), NULL);
+    int64_t voters_offset = cluster.committed_voters.offset;
+    struct one_broker *duplicate = nodes_add_host(cluster.nodes);
+    nodes_configure(
+        duplicate, voter->id, "controller",
+        "cluster.id=" CLUSTER_ID "\ncontroller.quorum.auto.join.enable=true\n"
+        "controller.quorum.bootstrap.servers=10.0.0.1:9093,10.0.0.2:9093,10.0.0.3:9093");
+    nodes_start(duplicate);
+    cluster_run(&cluster, NULL, 60000);
+    assert_int_equal(cluster.committed_voters.offset, voters_offset);
+    assert_int_equal(duplicate->broker->exit_code, BROKER_EXIT_REFUSED);
+
+    member_crash(voter, SIM_POWER);
+    nodes_kill(duplicate);
+    nodes_start(duplicate);
+    cluster_run(&cluster, NULL, 30000);
+    assert_false(cluster_is_voter(cluster_leader(&cluster), voter));
+    assert_int_equal(cluster.committed_voters.count, 3);
+    cluster_destroy(&cluster);
+}
+
 /* A node that starts from a snapshot learns the voter set from it. */
 static void snapshots_carry_the_voters(void **state)
 {
@@ -531,6 +560,7 @@ int main(void)
         cmocka_unit_test(truncation_reverts_the_voter_set),
         cmocka_unit_test(a_lost_disk_is_replaced),
         cmocka_unit_test(a_controller_joins_by_itself),
+        cmocka_unit_test(a_duplicate_does_not_replace_a_running_voter),
         cmocka_unit_test(snapshots_carry_the_voters),
         cmocka_unit_test(a_static_quorum_is_raised_to_version_1),
         cmocka_unit_test(static_quorum_uses_version_0_formats),
