@@ -17,6 +17,7 @@
 #include "common/base/crash.h"
 #include "common/base/hash.h"
 #include "common/base/mem_cache.h"
+#include "common/base/runbooks.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
@@ -97,15 +98,14 @@ static void print_adoption_steps(const struct options *options, const char *clus
     printf("formatted for a new cluster with id %s; the partitions are kept as strays.\n",
            cluster_id);
     if (options->scram_count == 0) {
-        puts("The users and ACLs are lost. If the nodes or you log in with SCRAM, first repeat "
-             "this command with --add-scram for a user in super.users.");
+        puts("The users and ACLs are lost. If the nodes were configured by hand and anyone logs in "
+             "with SCRAM, first repeat this command with --add-scram for a user in super.users.");
     }
-    printf(
-        "Run this command on every node%s, start them all, and run `barnabas topic adopt '*'`.\n",
-        is_standalone ? ", with --no-initial-controllers instead of --standalone" : "");
+    puts("Format every node in this way, start them all, and run `barnabas topic adopt '*'`; "
+         "see " RUNBOOK_LOST_METADATA ".");
     if (is_standalone) {
-        puts("This node is the only voter; then add the other controllers with `barnabas quorum "
-             "add-voter`.");
+        puts("This node is the only voter. Format the others with --no-initial-controllers; "
+             "without auto-join, add them later with `barnabas quorum add-voter`.");
     }
 }
 

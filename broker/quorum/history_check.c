@@ -1,5 +1,6 @@
 #include "broker/quorum/history_check.h"
 
+#include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
 #include "common/wire/messages/quorum_history_mark.h"
@@ -180,8 +181,8 @@ void history_check_report(struct quorum *quorum, const struct quorum_peer *peer,
                   "quorum: refusing the controller at %s:%u, which has another metadata history: "
                   "%s. One side has started without its disks or from old copies. Stop that side, "
                   "and mount its disks; this node then continues by itself. If the controllers' "
-                  "disks are lost, stop all nodes and run `barnabasd recover-quorum` (\"Recovering "
-                  "from a lost quorum\" in operations.md)",
+                  "disks are lost, stop all nodes and run `barnabasd recover-quorum` "
+                  "(" RUNBOOK_LOST_QUORUM ")",
                   peer->voter.host, peer->voter.port, evidence);
     }
     check->refused_until_ms = now_ms + REFUSAL_LASTS_MS;

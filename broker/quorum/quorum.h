@@ -48,6 +48,7 @@
  * ID. */
 #pragma once
 
+#include "common/base/runbooks.h"
 #include "common/base/uuid.h"
 #include "common/wire/request_response.h"
 
@@ -58,9 +59,8 @@ struct log_dir;
 #define QUORUM_TOPIC "__cluster_metadata"
 #define QUORUM_MISSING_METADATA_REMEDY                                                             \
     "mount its disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0. If "  \
-    "the disk is lost, follow \"Recovering from a lost quorum\" in operations.md. If no node "     \
-    "has the metadata, stop them all and run `barnabasd format --config FILE --keep-partitions` "  \
-    "on each"
+    "the disk is lost, see " RUNBOOK_LOST_QUORUM                                                   \
+    ". If no node has the metadata, see " RUNBOOK_LOST_METADATA
 
 struct quorum;
 struct describe_quorum_response; /* defined in common/wire/messages/describe_quorum.h */

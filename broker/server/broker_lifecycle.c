@@ -25,6 +25,7 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
+#include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/broker_registration.h"
@@ -78,7 +79,7 @@ static void fail_as_duplicate(struct broker *broker, const char *cause)
         broker, BROKER_EXIT_REFUSED,
         "node.id %d is in use by another broker%s, which %s (DUPLICATE_BROKER_REGISTRATION). "
         "Give this node an unused node.id and empty log directories, or stop the other "
-        "broker first if this node replaces it",
+        "broker first if this node replaces it; see " RUNBOOK_DUPLICATE_NODE,
         broker->node_id, address.text, cause);
 }
 

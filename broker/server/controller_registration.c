@@ -12,6 +12,7 @@
  *   because it waits until its broker is registered. */
 #include "broker/controller/mixed_cluster.h"
 #include "broker/server/server_internal.h"
+#include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/controller_registration.h"
 
@@ -75,7 +76,7 @@ static void detect_duplicate(struct broker *broker)
         server_fail(broker, BROKER_EXIT_REFUSED,
                     "node.id %d is in use by another controller, which is still running. Give this "
                     "node an unused node.id and an empty metadata directory, or stop the other "
-                    "controller first if this node replaces it",
+                    "controller first if this node replaces it; see " RUNBOOK_DUPLICATE_NODE,
                     broker->node_id);
     }
 }

@@ -8,6 +8,7 @@
  * because they also name a leader that has just restarted. */
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
+#include "common/base/runbooks.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_quorum.h"
 
@@ -29,7 +30,7 @@ static bool on_response(void *ctx, const struct voter *voter, const struct clien
             broker, BROKER_EXIT_REFUSED,
             "node.id %d is in use by another node, which leads the metadata quorum according "
             "to %s:%u. Give this node an unused node.id and empty log directories, or stop "
-            "the other node first if this one replaces it",
+            "the other node first if this one replaces it; see " RUNBOOK_DUPLICATE_NODE,
             broker->node_id, voter->host, voter->port);
     }
     return true;

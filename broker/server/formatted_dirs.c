@@ -9,6 +9,7 @@
 
 #include "broker/server/cluster_id.h"
 #include "broker/server/server_internal.h"
+#include "common/base/runbooks.h"
 
 #define PATH_KEY       "directory="
 #define CLUSTER_ID_KEY "\ncluster.id="
@@ -238,11 +239,9 @@ void formatted_dirs_describe_missing(const struct broker *broker, const char *pa
                  "new, empty disk, stop the node and run ",
                  path, cause);
     describe_format_command(broker, path, out);
-    bytes_printf(out, " as the node's user");
+    bytes_printf(out, " as the node's user; see " RUNBOOK_MISSING_DISK);
     if (holds_metadata(broker, path)) {
-        bytes_printf(out, ". If most controllers have lost their disks, follow \"Recovering from a "
-                          "lost quorum\" in operations.md. If no node has the metadata, add "
-                          "--keep-partitions to that command, and run it on every node");
+        bytes_printf(out, ". If most controllers have lost their disks, see " RUNBOOK_LOST_QUORUM);
     }
     if (is_automatic(broker) && holds_metadata(broker, path)) {
         bytes_printf(out, ". To start another cluster or join one, remove %s instead",

@@ -22,6 +22,7 @@
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "common/base/runbooks.h"
 #include "common/wire/messages/held_topic.h"
 
 enum source { FROM_LOG, FROM_SNAPSHOT, FROM_STARTUP };
@@ -80,7 +81,8 @@ static void warn_no_leader(struct broker *broker)
                  broker->settings->metadata_dir);
     } else {
         env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
-                              "majority of the voters, or all of them in a new cluster");
+                              "majority of the voters, or all of them in a new cluster. If most "
+                              "have lost their disks, see " RUNBOOK_LOST_QUORUM);
     }
     if (quorum_leader(broker->quorum) < 0) {
         duplicate_leader_check(broker);

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/base/runbooks.h"
 #include "console/actions/journal/journal_notices.h"
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
@@ -307,11 +308,23 @@ static void on_poll_ended(void *ctx, const char *why)
     }
 }
 
+/* The text of the error is all that a check knows of a cluster to which it cannot connect. */
+static const char *advice_for_failed_check(const struct once *o)
+{
+    const char *error = o->session.poll_error;
+    return strstr(error, " expired on ") != NULL ? ". See " RUNBOOK_CERTIFICATES
+           : strstr(error, kafka_error_name(KAFKA_SASL_AUTHENTICATION_FAILED)) != NULL
+               ? ". If no administrator can log in, see " RUNBOOK_LOCKED_OUT
+           : o->rejected ? ""
+                         : ". If the nodes cannot start, their logs give the remedy";
+}
+
 static void format_poll_error(const struct once *o, const struct options *options,
                               char why[ONCE_ERROR_BYTES])
 {
+    const char *advice = options->check ? advice_for_failed_check(o) : "";
     if (o->rejected) {
-        snprintf(why, ONCE_ERROR_BYTES, "%s", TEXT_SAFE(o->session.poll_error));
+        snprintf(why, ONCE_ERROR_BYTES, "%s%s", TEXT_SAFE(o->session.poll_error), advice);
         return;
     }
     char *none = TEXT_FORMAT(
@@ -319,8 +332,7 @@ static void format_poll_error(const struct once *o, const struct options *option
         options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s%s",
              (double)options->timeout_ms / 1000.0,
-             TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error),
-             options->check ? ". If the nodes cannot start, their logs give the remedy" : "");
+             TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error), advice);
 }
 
 /* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it

@@ -21,7 +21,3 @@ void advice_add(char out[TEXT_MAX], const char *format, ...) __attribute__((form
 const char *advice_find_command(const char *text, size_t *size);
 /* Prints sanitized `text`, and adds `options`, such as " -b host:9092", to each command in it. */
 void advice_print(const char *text, const char *options, FILE *to);
-
-#define LOST_METADATA_ADVICE                                                                       \
-    "if no node has the metadata, stop them all and run `barnabasd format --config FILE "          \
-    "--keep-partitions` on each"

@@ -1,5 +1,6 @@
 #include "console/model/broker_advice.h"
 
+#include "common/base/runbooks.h"
 #include "console/model/advice.h"
 #include "console/model/healing.h"
 
@@ -65,6 +66,24 @@ static bool add_healing(const struct model *m, int32_t broker, char out[TEXT_MAX
     return false;
 }
 
+/* Only a static quorum has voters without a directory id, and it cannot lose one. */
+static bool is_static_voter(const struct model *m, int32_t node)
+{
+    const struct model_voter *voter = model_find_voter(m, node);
+    return voter != NULL && uuid_is_zero(&voter->directory_id);
+}
+
+/* Advises the same for every node that is down. One without replicas needs no successor. */
+static void add_successor(const struct model *m, int32_t node, bool has_replicas,
+                          char out[TEXT_MAX])
+{
+    int id = (int)node;
+    advice_add(out, "; if node %d is gone for good, replace it (" RUNBOOK_DEAD_HOST ")", id);
+    if (!has_replicas && !is_static_voter(m, node)) {
+        advice_add(out, ", or run: barnabas broker retire %d --confirm %d", id, id);
+    }
+}
+
 void broker_advice_add_for_down(const struct model *m, const struct model_broker *b,
                                 char out[TEXT_MAX])
 {
@@ -80,17 +99,14 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
     if (prospects.can_elect) {
         advice_add(out,
                    "; if it is gone for good, review the loss: barnabas partition elect-unclean");
-    } else if (b->replicas == 0) {
-        advice_add(out, "; if it is gone for good: barnabas broker unregister %d --confirm %d", id,
-                   id);
     } else if (!prospects.can_move && prospects.lost != NULL) {
         add_replacement(m, prospects.lost, out);
-    } else if (!prospects.can_move || !add_healing(m, b->id, out)) {
-        advice_add(out, "; if it is gone for good%s: barnabas broker drain %d",
-                   prospects.can_move
-                       ? ""
-                       : ", set up a new host with its node.id, or add a broker, then run",
-                   id);
+    } else {
+        bool is_healing = prospects.can_move && add_healing(m, b->id, out);
+        add_successor(m, b->id, b->replicas > 0, out);
+        if (prospects.can_move && !is_healing) {
+            advice_add(out, ", or move its replicas: barnabas broker drain %d", id);
+        }
     }
 }
 
@@ -98,7 +114,8 @@ void broker_advice_add_for_empty(const struct model_broker *b, char out[TEXT_MAX
 {
     int id = (int)b->id;
     if (!b->is_drained) {
-        advice_add(out, "to use a new broker, run: barnabas broker fill %d; if ", id);
+        advice_add(out, "to use it (" RUNBOOK_EMPTY_BROKER "), run: barnabas broker fill %d; if ",
+                   id);
     }
     advice_add(out, "it is drained%s stop it, then run: barnabas broker unregister %d --confirm %d",
                b->is_drained ? ";" : ",", id, id);
@@ -129,15 +146,8 @@ void broker_advice_add_for_voter(const struct model *m, char out[TEXT_MAX])
                 v->endpoints != NULL ? ADVICE_NAME(v->endpoints) : "NAME://HOST:PORT");
             return;
         }
-        /* Only a static quorum has voters without a directory id, and it cannot lose one. */
-        if (uuid_is_zero(&v->directory_id)) {
-            advice_add(
-                out, "; if node %d is gone for good, start a new node with its id and address", id);
-        } else {
-            advice_add(
-                out, "; if node %d is gone for good: barnabas quorum remove-voter %d --confirm %d",
-                id, id, id);
-        }
+        const struct model_broker *broker = model_find_broker(m, v->node);
+        add_successor(m, v->node, broker != NULL && broker->replicas > 0, out);
         return;
     }
 }

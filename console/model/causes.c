@@ -3,6 +3,7 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
+#include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
 #include "console/model/advice.h"
 #include "console/model/broker_advice.h"
@@ -45,9 +46,11 @@ static const struct {
     const char *singular;
     const char *plural;
     const char *remedy;
+    const char *runbook; /* NULL if there is none, or if it depends on more than the fault. */
 } faults[NO_FAULT] = {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
-                       "free space on the disk, then start the broker if it has stopped"},
+                       "free space on the disk, then start the broker if it has stopped",
+                       RUNBOOK_FULL_DISK},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
     [SILENT] = {MODEL_REASON_FENCED, "is fenced and not responding",
                 "are fenced and not responding",
@@ -61,11 +64,11 @@ static const struct {
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
                     "have failed log directories",
-                    "mount or repair the disk, then restart the broker"},
+                    "mount or repair the disk, then restart the broker", RUNBOOK_MISSING_DISK},
     [DISK_HUNG] = {MODEL_REASON_SLOW_DISK, "has a hung disk", "have hung disks",
                    "check the disk and the kernel log; the replicas return when it responds"},
     [DISK_FULL] = {MODEL_REASON_DISK_FULL, "has a full disk", "have full disks",
-                   "free space, lower retention or move replicas"},
+                   "free space or move replicas", RUNBOOK_FULL_DISK},
     [PAUSED] = {MODEL_REASON_SLOW_BROKER, "was unresponsive for", "were unresponsive for up to",
                 "check the broker for restarts, CPU limits, swapping and pauses of its machine"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
@@ -279,9 +282,8 @@ static bool explain_other_history(const struct model *m, struct model_cause *c)
         return false;
     }
     text_add(c->symptoms, "%snodes have different metadata histories", separator(c->symptoms));
-    text_format(c->remedy,
-                "stop the nodes that run without their disks or from old copies, and "
-                "mount their disks; see \"Recovering from a lost quorum\" in operations.md");
+    text_format(c->remedy, "stop the nodes that run without their disks or from old copies, and "
+                           "mount their disks; see " RUNBOOK_LOST_QUORUM);
     return true;
 }
 
@@ -304,6 +306,9 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
                  (int)b->id);
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster rebalance");
+    }
+    if (faults[fault].runbook != NULL) {
+        advice_add(c->remedy, "; see %s", faults[fault].runbook);
     }
 }
 
@@ -384,10 +389,9 @@ static void add_broker_causes(struct diagnosis *d)
 static void add_quorum_cause(struct diagnosis *d)
 {
     struct model_voters n = model_count_voters(d->m);
-    struct model_cause *c =
-        add_cause(d, MODEL_REASON_NO_QUORUM, MODEL_HEALTH_CRITICAL,
-                  "start or reconnect a majority of the controllers; if their disks are lost, see "
-                  "\"Recovering from a lost quorum\" in operations.md; " LOST_METADATA_ADVICE);
+    struct model_cause *c = add_cause(d, MODEL_REASON_NO_QUORUM, MODEL_HEALTH_CRITICAL,
+                                      "start or reconnect a majority of the controllers; if their "
+                                      "disks are lost, see " RUNBOOK_LOST_QUORUM);
     text_add(c->what, "no controller");
     bool is_uncertain = broker_may_hide_controller(d->m);
     if (n.unreachable > 0) {
@@ -396,9 +400,15 @@ static void add_quorum_cause(struct diagnosis *d)
     if (is_uncertain) {
         text_add(c->symptoms, "the brokers that respond have none, but the others may");
         text_format(c->remedy, "check the network, and repeat this check on a controller's host; "
-                               "start the controllers that have stopped");
+                               "start the controllers that have stopped; if most have lost their "
+                               "disks, see " RUNBOOK_LOST_QUORUM);
     } else {
         text_add(c->symptoms, "the metadata quorum is lost");
+    }
+    /* Without a leader the voters may be unknown, so any broker may be one. */
+    if (ARRAY_ANY(b, d->m->brokers, d->m->broker_count, broker_full_dir(b) != NULL)) {
+        advice_add(c->remedy,
+                   "; a controller with a full disk cannot vote, so first see " RUNBOOK_FULL_DISK);
     }
     (void)explain_other_history(d->m, c);
 }

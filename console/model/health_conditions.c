@@ -1,6 +1,7 @@
 #include "console/model/health_conditions.h"
 
 #include "common/base/disk_account.h"
+#include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
 #include "console/model/backup.h"
 #include "console/model/broker_status.h"
@@ -350,7 +351,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "Existing leaders keep serving, but nothing can fail over. An election "
                 "needs a majority of the voters, so start the controllers that are down and "
                 "check their disks. `barnabas quorum describe` confirms the recovery. Never "
-                "format a controller to make it start."}},
+                "format a controller to make it start. If most of their disks are lost, [recover "
+                "the quorum](runbooks.md#lost-quorum)."}},
     [MODEL_REASON_CONFLICT] = {
         .key = "replica_conflict", .severity = MODEL_HEALTH_CRITICAL,
         .what = "replicas in conflict with their leader",
@@ -409,7 +411,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "kafka_server_replicamanager_offlinereplicacount > 0",
             .summary = "{{ $labels.instance }} has an offline log directory or replica.",
             .runbook = "`barnabas broker list-dirs` shows the directory, and the broker's log "
-                "gives the error. Mount, repair or [replace](operations.md#replacing-a-disk) the "
+                "gives the error. Mount, repair or [replace](runbooks.md#missing-disk) the "
                 "disk. Restart the broker when `barnabas broker check BROKER` reports that it is "
                 "safe."}},
     [MODEL_REASON_MISSING] = {
@@ -432,8 +434,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $labels.job }} has {{ $value }} fenced broker(s).",
             .runbook = "A registered broker is down, cannot reach the active controller, or has "
                 "a full metadata disk. `barnabas cluster check` names the broker, and says if "
-                "its disk is full. If it is gone for good, run `barnabas broker drain BROKER` "
-                "and then `barnabas broker unregister BROKER`."},
+                "its disk is full. If it is gone for good, [replace its "
+                "host](runbooks.md#dead-host)."},
         .alerts[1] = {.name = "BarnabasNodeNotReady", .duration = "10m",
             .expr = "barnabas_ready == 0",
             .summary = "{{ $labels.instance }} is running but not ready.",
@@ -478,8 +480,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .alerts[0] = {.name = "BarnabasDiskFull", .duration = "1m",
             .expr = "barnabas_log_dir_free_bytes == 0",
             .summary = "{{ $labels.path }} on {{ $labels.instance }} is full.",
-            .runbook = "Free space as for [BarnabasDiskSpaceLow](#barnabasdiskspacelow). Writes "
-                "resume without a restart."}},
+            .runbook = "[Free some space](runbooks.md#full-disk). Writes resume without "
+                "a restart."}},
     [MODEL_REASON_SLOW_BROKER] = {
         .key = "broker_slow", .severity = MODEL_HEALTH_WARNING,
         .what = "brokers slow",
@@ -612,7 +614,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "certificate_expiring", .severity = MODEL_HEALTH_WARNING,
         .what = "certificates expiring",
         .cause = "new connections fail once a certificate has expired",
-        .advice = "renew the certificate and reload the keystore",
+        .advice = "renew the certificate and reload the keystore; see " RUNBOOK_CERTIFICATES,
         .view = "certificates", .unfiltered = true,
         .count = count_expiring, .describe = describe_certificates,
         .alerts[0] = {.name = "BarnabasCertificateExpiring", .duration = "5m",
@@ -784,7 +786,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .what = "clocks in doubt",
         .cause = "after a jump or a disagreement, data may expire late",
         .advice = "correct the clock, or confirm it: barnabas cluster alter-config "
-            "clock.confirmed.time.ms=$(date +%s000)",
+            "clock.confirmed.time.ms=$(date +%s000); see " RUNBOOK_WRONG_CLOCK,
         .view = "brokers", .unfiltered = true,
         .count = count_doubted_clocks, .describe = describe_doubted_clocks,
         .alerts[0] = {.name = "BarnabasClockInDoubt", .duration = "5m",
@@ -793,7 +795,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "other nodes.",
             .runbook = "The node ignores its wall clock for expiry; its log gives the cause and "
                 "the difference. Compare `date -u` on the hosts, and check their time service. "
-                "Correct the clock that is wrong, or [confirm](operations.md#wrong-clocks) one "
+                "Correct the clock that is wrong, or [confirm](runbooks.md#wrong-clock) one "
                 "that is right."}},
     [MODEL_REASON_LIMIT_EXHAUSTED] = {
         .key = "shared_limit_exhausted", .severity = MODEL_HEALTH_WARNING,
@@ -844,7 +846,8 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "The broker has [set aside](set-aside.md) data that may be the last copy, "
                 "and does not erase it by itself. `barnabas set-aside list` gives the reasons. "
                 "If the cluster runs with empty or old metadata, put the current metadata back. "
-                "If that is lost, [adopt the topics](lost-metadata.md). Otherwise read each item "
+                "If that is lost, [adopt the topics](runbooks.md#lost-metadata). Otherwise read "
+                "each item "
                 "with `barnabas set-aside consume ID`, and erase it with `barnabas set-aside "
                 "purge ID`."}},
     [MODEL_REASON_OVER_POLICY] = {

@@ -8,6 +8,7 @@
 
 #include "common/base/ini_merge.h"
 #include "common/base/node_files.h"
+#include "common/base/runbooks.h"
 #include "common/secrets/read_file.h"
 #include "common/secrets/write_file.h"
 #include "console/provision/certificates.h"
@@ -365,6 +366,17 @@ static void prepare_removals(struct cluster_dir *dir)
     }
 }
 
+static void warn_of_lost_quorum(struct cluster_dir *dir)
+{
+    const struct cluster_layout *after = &dir->after;
+    if (cluster_layout_count_controllers(after) < LAYOUT_FULL_REPLICATION &&
+        ARRAY_ANY(node, after->nodes, after->node_count, node->is_new && node->is_controller)) {
+        bytes_printf(&dir->warnings,
+                     "the other controllers do not form a majority, so the successor "
+                     "waits until you follow " RUNBOOK_LOST_QUORUM "\n");
+    }
+}
+
 enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_request *request,
                              struct err_text *text)
 {
@@ -381,6 +393,9 @@ enum err cluster_dir_prepare(struct cluster_dir *dir, const struct cluster_dir_r
     RETURN_IF_ERROR(
         cluster_layout_apply(&dir->before, &request->layout, &dir->arena, &dir->after, text));
     RETURN_IF_ERROR(check_request(&p));
+    if (request->layout.replaced_host != NULL) {
+        warn_of_lost_quorum(dir);
+    }
     RETURN_IF_ERROR(prepare_authority(&p));
     FOR_EACH(node, dir->after.nodes, dir->after.node_count) {
         RETURN_IF_ERROR(prepare_keystore(&p, node));

@@ -1,6 +1,7 @@
 #include "console/provision/cluster_layout.h"
 
 #include "common/base/node_files.h"
+#include "common/base/runbooks.h"
 #include "common/base/utf8.h"
 #include "console/provision/host_name.h"
 #include "console/provision/random_text.h"
@@ -199,11 +200,11 @@ static enum err replace_node(struct change *c)
         return ERR_FAIL(c->text, ERR_INVALID,
                         "--replace-host takes at most one HOST, the successor");
     }
-    if (node->is_controller &&
-        cluster_layout_count_controllers(c->layout) < LAYOUT_FULL_REPLICATION) {
+    if (c->layout->node_count == 1) {
         return ERR_FAIL(c->text, ERR_INVALID,
-                        "--replace-host %s: the other controllers are no majority, so a new node "
-                        "could not join. See \"Recovering from a lost quorum\" in operations.md",
+                        "--replace-host %s: a successor would have no other node to join. If the "
+                        "data disks survive, see " RUNBOOK_LOST_METADATA
+                        "; otherwise create a new cluster",
                         node->host);
     }
     if (c->request->host_count == 1) {

@@ -65,10 +65,7 @@ class Advice(IncidentTest):
         self.cluster.until('the drain', lambda: 'Partly done' in run_in_shell(self.advised('broker drain 3')).stdout)
         self.follow('partition reassign single:')
         self.follow('partition elect-unclean')
-        self.type_from_screen(r'broker unregister \d --confirm \d')
-        self.terminal.expect('(?s)Unregister broker 3.*type the name')
-        self.follow('broker unregister 3')
-        self.follow('quorum remove-voter 3')
+        self.follow('broker retire 3')
         self.follow('cluster acknowledge-losses')
         self.expect_output(['cluster', 'check', '--sample', '0'], 0, '^ok')
 
@@ -105,7 +102,7 @@ class Advice(IncidentTest):
         self.cluster.broker(3).kill9()
         self.change('cluster', 'throttle', 'off')
         self.assertIn('cancels its reassignment', run_in_shell(self.advised('broker drain 3') + ' --standard-apis').stdout)
-        self.follow('broker unregister 3')
+        self.follow('broker retire 3')
         self.follow('change forget')
 
     def expect_causes_in_check(self, pattern):

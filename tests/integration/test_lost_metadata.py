@@ -24,7 +24,6 @@ SETTINGS = ('offsets.topic.num.partitions=5', 'transaction.state.log.num.partiti
 EXPIRING = ['log.retention.ms=1', 'log.retention.bytes=1', 'log.cleanup.policy=compact,delete', 'log.retention.check.interval.ms=100',
             'log.initial.task.delay.ms=0']
 LONG_NAME = 'long-' + 'n' * 100
-OFFLINE_STEP = 'stop them all and run `barnabasd format --config FILE --keep-partitions` on each'
 UNSTABLE_OFFSET_COMMIT = 88
 ATTRIBUTES_LOW_BYTE, CONTROL_FLAG = 22, 0x20
 
@@ -187,7 +186,7 @@ def test_three_nodes_recover_by_following_the_advice(writer):
         node.settings += EXPIRING
         node.start(wait=False)
     assert 'their logs give the remedy' in refusal(first, 'cluster', 'check', '--timeout', '1')
-    first.wait_log(OFFLINE_STEP)
+    first.wait_log('"Lost metadata" in runbooks.md')
     for node in cluster.brokers:
         node.stop()
     assert 'their logs give the remedy' in refusal(first, 'cluster', 'check', '--timeout', '0.2')
@@ -292,7 +291,7 @@ def test_a_dynamic_quorum_keeps_a_compacted_log():
     assert 'add --standalone on one controller' in keep_partitions(node)
     assert 'keeps its directory id' in keep_partitions(node, '--initial-controllers', f'1@{node.controller_address}:{node.cluster_id}')
     steps = keep_partitions(node, '--standalone')
-    for expected in 'repeat this command with --add-scram', 'instead of --standalone', 'quorum add-voter':
+    for expected in 'repeat this command with --add-scram', 'others with --no-initial-controllers', 'quorum add-voter':
         assert expected in steps
     assert '--add-scram' not in keep_partitions(node, '--standalone', '--add-scram=SCRAM-SHA-256=[name=alice,password=secret]')
     node.start()
@@ -353,7 +352,7 @@ def test_separate_metadata_disks_are_replaced():
         node.kill9()
         shutil.rmtree(disk)
     broker.start(wait=False).process.wait(60)
-    assert 'add --keep-partitions to that command' in broker.log()
+    assert '"Lost quorum" in runbooks.md' in broker.log()
     cluster_id = re.search(r'new cluster with id (\S+);', keep_partitions(broker))[1]
     assert 'add --cluster-id' in keep_partitions(controller)
     assert 'topic adopt' in keep_partitions(controller, '--cluster-id', cluster_id)
@@ -363,10 +362,10 @@ def test_separate_metadata_disks_are_replaced():
 
 
 @pytest.mark.long
-def test_the_advice_for_a_lost_quorum_names_the_offline_steps():
+def test_the_advice_for_a_lost_quorum_names_the_runbook():
     cluster = Cluster(2, controllers=1).start()
     lose_metadata(cluster.broker(1))
-    wait_for('the advice', lambda: 'in operations.md; if no node has the metadata, ' + OFFLINE_STEP
+    wait_for('the advice', lambda: '"Lost quorum" in runbooks.md'
              in console(cluster.broker(2), 'cluster', 'check')[1])
 
 

@@ -1,4 +1,4 @@
-"""Follows broker/docs/operations.md, with the settings and commands that it reads from that page."""
+"""Follows broker/docs/operations.md and the runbooks on nodes that are configured by hand, with the commands of those pages."""
 import os
 import re
 import shutil
@@ -15,7 +15,7 @@ from tests.support.cluster import Cluster
 from tests.support.programs import BARNABAS, BARNABASD
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
-PAGE, CREATE, RECOVER = 'operations.md', 'A three-node cluster', 'Recovering from a lost quorum'
+PAGE, CREATE, RECOVER, REPLACE = 'operations.md', 'A three-node cluster', 'Lost quorum', 'Missing disk'
 METADATA = '__cluster_metadata-0'
 SHORT_TIMEOUTS = {'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '300', 'controller.quorum.fetch.timeout.ms': '1000'}
 
@@ -51,8 +51,8 @@ class Guide(unittest.TestCase):
     def step(self, heading, number, node, changes=(), status=0, start=True):
         """Runs a step on a node, and returns the output."""
         output = ''
-        for program, *args in guide_steps.commands(PAGE, heading, number, {
-                **dict(changes), '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id}):
+        for program, *args in guide_steps.commands('runbooks.md' if heading in (RECOVER, REPLACE) else PAGE, heading, number, {
+                **dict(changes), 'ssh host1 ': '', ' -c prod': '', '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id}):
             if program == 'install':
                 os.makedirs(node.data)
             elif program == 'systemctl':
@@ -113,10 +113,10 @@ class Guide(unittest.TestCase):
         self.assertEqual(added.process.wait(60), 0)
         self.assertEqual(self.brokers_of('orders'), {1, 2, 3})
 
-        self.step('Replacing a disk', 1, second)
+        self.assertEqual(second.stop(), 0)
         shutil.rmtree(second.data)
         self.step(CREATE, 3, second)
-        self.step('Replacing a disk', 4, second)
+        self.step(REPLACE, 3, second)
         self.wait_for_voters()
         self.step('Restarts and upgrades', 2, first)
         self.restart_all()
@@ -148,7 +148,10 @@ class Guide(unittest.TestCase):
     def restart_and_verify(self, replicas):
         first, second, third, broker = self.nodes
         for node in first, broker, second, third:
-            self.step(*((RECOVER, 6) if os.path.exists(node.data) else (CREATE, 3)), node)
+            if os.path.exists(node.data):
+                node.start()
+            else:
+                self.step(CREATE, 3, node)
         self.wait_for_voters()
         for topic, count in replicas.items():
             self.cluster.wait_in_sync(topic, 1, count)
@@ -164,10 +167,10 @@ class Guide(unittest.TestCase):
         self.cluster.start()
         self.cluster.command('topic', 'create', 'early', '1', '4')
         self.produce('early', b'before\n')
-        self.assertIn('replace controller.quorum.voters', self.step(RECOVER, 4, first, status=3))
+        self.assertIn('replace controller.quorum.voters', self.step(RECOVER, 3, first, status=3))
         self.configure()
-        self.assertIn('stop every node', self.step(RECOVER, 4, first, status=3))
-        self.step(RECOVER, 1, first)
+        self.assertIn('stop every node', self.step(RECOVER, 3, first, status=3))
+        self.assertEqual(first.stop(), 0)
         self.cluster.bootstrap = broker.address
         self.cluster.command('topic', 'create', 'late', '1', '3')
         self.cluster.command('topic', 'create', 'unreplicated', '3', '1')
@@ -176,26 +179,26 @@ class Guide(unittest.TestCase):
         self.lose_nodes([second, third])
 
         before = files_of(Path(first.data, METADATA))
-        self.assertIn('node 4 may have newer', self.step(RECOVER, 5, first, {'--survivors /var/tmp/survivors': ''}, status=3))
-        self.assertIn('remove it from --lost', self.step(RECOVER, 5, first, {'2,3': '2,3,4'}, status=3))
-        self.assertIn('must name a new directory', self.step(RECOVER, 5, first, {'/metadata-backup': ''}, status=3))
+        self.assertIn('node 4 may have newer', self.step(RECOVER, 4, first, {'--survivors /var/tmp/survivors': ''}, status=3))
+        self.assertIn('remove it from --lost', self.step(RECOVER, 4, first, {'2,3': '2,3,4'}, status=3))
+        self.assertIn('must name a new directory', self.step(RECOVER, 4, first, {'/metadata-backup': ''}, status=3))
         segment, = Path(self.cluster.root, 'survivors/4', METADATA).glob('*.log')
         intact = segment.read_bytes()
         first_batch_size = 12 + int.from_bytes(intact[8:12], 'big')
         for damaged in intact[:-1], intact.replace(b'late', b'lost'), intact[first_batch_size:]:
             segment.write_bytes(damaged)
-            self.assertIn('log of node 4 is incomplete', self.step(RECOVER, 5, first, status=3))
+            self.assertIn('log of node 4 is incomplete', self.step(RECOVER, 4, first, status=3))
         segment.write_bytes(intact)
-        preview = self.step(RECOVER, 4, first)
+        preview = self.step(RECOVER, 3, first)
         self.assertIn('with the metadata of node 4', preview)
         self.assertEqual(re.findall(r'Partition (\w+)-', preview), ['unreplicated'] * 2)
         self.assertEqual(files_of(Path(first.data, METADATA)), before)
-        self.step(RECOVER, 5, first)
+        self.step(RECOVER, 4, first)
         self.assertEqual(files_of(Path(self.cluster.root, 'metadata-backup')), before)
         shutil.rmtree(Path(first.data, METADATA))
         shutil.move(Path(self.cluster.root, 'metadata-backup'), Path(first.data, METADATA))
-        self.assertEqual(self.step(RECOVER, 4, first), preview)
-        self.step(RECOVER, 5, first)
+        self.assertEqual(self.step(RECOVER, 3, first), preview)
+        self.step(RECOVER, 4, first)
         self.restart_and_verify({'early': 4, 'late': 3})
 
     def test_recovery_after_the_controllers_ran_without_their_disks(self):
@@ -214,10 +217,10 @@ class Guide(unittest.TestCase):
         shutil.rmtree(Path(self.cluster.root, 'survivors'))
         self.lose_nodes([second, third])
         self.configure()
-        self.assertIn('different metadata histories', self.step(RECOVER, 5, first, status=3))
+        self.assertIn('different metadata histories', self.step(RECOVER, 4, first, status=3))
         shutil.move(Path(first.data, METADATA), self.cluster.root)
-        self.assertIn('with the metadata of node 4', self.step(RECOVER, 4, first, {'2,3': '1,2,3'}))
-        self.step(RECOVER, 5, first, {'2,3': '1,2,3'})
+        self.assertIn('with the metadata of node 4', self.step(RECOVER, 3, first, {'2,3': '1,2,3'}))
+        self.step(RECOVER, 4, first, {'2,3': '1,2,3'})
         self.restart_and_verify({'orders': 4})
 
     def test_recovery_after_truncating_the_damaged_log_of_the_controller(self):
@@ -227,7 +230,7 @@ class Guide(unittest.TestCase):
         segment, = Path(first.data, METADATA).glob('*.log')
         intact = segment.read_bytes()
         segment.write_bytes(intact[:12 + int.from_bytes(intact[8:12], 'big')])
-        self.step(RECOVER, 5, first)
+        self.step(RECOVER, 4, first)
         self.restart_and_verify({'orders': 4})
 
     @pytest.mark.long
@@ -243,10 +246,10 @@ class Guide(unittest.TestCase):
         self.cluster.command('topic', 'create', 'orders', '4')
         self.cluster.wait_in_sync('orders', 4, 3)
         for disk in disks:
-            self.step('Replacing a disk', 1, node)
+            self.assertEqual(node.stop(), 0)
             shutil.rmtree(disk)
             node.start()
-            self.step('Replacing a disk', 4, node)
+            self.step(REPLACE, 3, node)
             self.wait_for_voters()
 
     @pytest.mark.long
@@ -255,7 +258,7 @@ class Guide(unittest.TestCase):
         self.create_replicated_topic()
         self.lose_nodes(self.nodes[2:3])
         os.symlink(self.nodes[1].data, Path(self.cluster.root, 'survivors/2'))
-        self.step(RECOVER, 5, self.nodes[0], {'2,3': '3'})
+        self.step(RECOVER, 4, self.nodes[0], {'2,3': '3'})
         self.restart_and_verify({'orders': 4})
 
     @pytest.mark.long
@@ -267,11 +270,11 @@ class Guide(unittest.TestCase):
         broker.stop()
         self.produce('orders', b'lost\n')
         self.lose_nodes([second, third])
-        self.assertIn('orders-0 has only out-of-sync replicas', self.step(RECOVER, 5, first))
+        self.assertIn('orders-0 has only out-of-sync replicas', self.step(RECOVER, 4, first))
         for node in first, broker:
-            self.step(RECOVER, 6, node)
+            node.start()
         self.cluster.until('the partition is offline', lambda: self.cluster.partitions('orders')[0]['leader'] in (None, -1))
-        self.step(RECOVER, 7, first)
+        self.cluster.command('partition', 'elect-unclean', 'orders-0', '--confirm', 'orders-0')
         for node in second, third:
             self.step(CREATE, 3, node)
         self.cluster.wait_in_sync('orders', 1, 3)
@@ -283,7 +286,7 @@ class Guide(unittest.TestCase):
         self.create_replicated_topic()
         self.lose_nodes(self.nodes[:3])
         self.step(CREATE, 3, self.nodes[0], start=False)
-        self.step(RECOVER, 5, self.nodes[0], {'2,3': '1,2,3'})
+        self.step(RECOVER, 4, self.nodes[0], {'2,3': '1,2,3'})
         self.restart_and_verify({'orders': 4})
 
 

@@ -119,9 +119,11 @@ def test_files_that_are_not_from_setup_are_kept(site):
         'broker.ini.before-setup', 'node.pem.before-setup'}
 
 
-def test_a_controller_that_the_quorum_needs_is_not_replaced(site):
-    site.init(1, 2)
-    assert 'no majority' in site.init('--replace-host', 1, status=2)
+def test_a_controller_that_the_quorum_needs_is_replaced_with_a_warning(site):
+    site.init(1)
+    assert 'no other node to join' in site.init('--replace-host', 1, status=2)
+    site.init(2)
+    assert 'do not form a majority' in site.init('--replace-host', 1)
 
 
 def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):

@@ -7,10 +7,13 @@ from pathlib import Path
 DOCS = Path(__file__).resolve().parents[2] / 'broker/docs'
 
 
+def section(page, heading):
+    return (DOCS / page).read_text().split('\n## %s\n' % heading)[1].split('\n## ')[0]
+
+
 def block(page, heading, number):
     """Returns the code block of a step."""
-    section = (DOCS / page).read_text().split('\n## %s\n' % heading)[1].split('\n## ')[0]
-    step = re.split(r'(?m)^\d+\. ', section)[number]
+    step = re.split(r'(?m)^\d+\. ', section(page, heading))[number]
     return textwrap.dedent(re.search(r'(?s)```\w+\n(.*?) *```', step)[1])
 
 

@@ -94,12 +94,14 @@ static void report_omissions(struct partition_restore *r)
     add_omission(r, wire_str(a->text.text));
     add_omission(r, a->groups.omission);
     if (a->groups.limiting_partition >= 0) {
-        add_omission(r, wire_str(arena_printf(
-                            &a->arena,
-                            "partition %d lacks records that the chosen group offsets assume, so "
-                            "this topic's groups resume at older offsets; if an application writes "
-                            "to it from other topics, delete them all and restore them again",
-                            a->groups.limiting_partition)));
+        add_omission(
+            r,
+            wire_str(arena_printf(
+                &a->arena,
+                "partition %d lacks records that the chosen group offsets assume, so "
+                "this topic's groups resume at older offsets; if an application writes "
+                "to it from other topics, delete their restored copies and restore them together",
+                a->groups.limiting_partition)));
     }
     int32_t count = 0;
     int32_t last = 0;

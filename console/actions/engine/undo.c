@@ -1,5 +1,6 @@
 #include "console/actions/engine/undo.h"
 
+#include "common/base/runbooks.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/model/config_value.h"
@@ -71,6 +72,7 @@ static const char *describe_lasting_effect(const struct action_spec *spec, char 
         text_add(out, "; the change's preview counted %s records",
                  TEXT_COUNT(spec->entry->estimated_records));
     }
+    text_add(out, "; see " RUNBOOK_WRONG_RETENTION);
     return out;
 }
 

@@ -129,13 +129,14 @@ static void test_removal_of_a_broker(void **state)
     assert_true(health_says("it is drained; stop it, then run: barnabas broker unregister 1"));
     assert_false(health_says("broker fill"));
     cluster.down = 1;
-    assert_true(health_says("gone for good: barnabas broker unregister 1 --confirm 1"));
+    assert_true(health_says("or run: barnabas broker retire 1 --confirm 1"));
     cluster.down = 4;
-    assert_true(health_says("gone for good: barnabas broker drain 4"));
+    assert_true(health_says("or move its replicas: barnabas broker drain 4"));
     bulk_init(&cluster, 3);
     cluster.absent = 4;
     cluster.down = 3;
-    assert_true(health_says("add a broker, then run: barnabas broker drain 3"));
+    assert_true(health_says("if node 3 is gone for good, replace it (\"Dead host\""));
+    assert_false(health_says("broker drain"));
 }
 
 static void test_interrupted_drain(void **state)

@@ -20,7 +20,7 @@ struct share_group {
     /* The `epoch` of each entry holds an enum share_partition_status. */
     struct partition_set partitions;
     int32_t replay_epoch; /* coordinator_shard.replay_epoch of the record of `partitions`. */
-    struct partition_set unadopted; /* The topics that the record marks so, with partition -1. */
+    struct partition_set unadopted; /* The topics that await adoption, with partition -1. */
     bool targets_checked;           /* The targets are known to cover the initialized partitions. */
     /* groups.topics_version and the group epoch when all subscribed partitions were initialized. */
     uint64_t initialized_version;
@@ -52,7 +52,7 @@ int64_t share_partitions_bytes(struct wire_str group_id, size_t count);
 int32_t share_list_partitions(const struct partition_set *partitions,
                               enum share_partition_status status, struct arena *arena,
                               struct topic_slice **slices);
-/* Returns true if the group has this one of its topics from a cluster that lost its metadata, and
+/* Returns true if the group's state for this topic predates a loss of the metadata, and the group
  * has written no record since the topic was adopted. A missing topic then proves no deletion. */
 bool share_topic_is_inherited(const struct modern_group *group, const struct uuid *topic_id);
 /* Returns true if the topic is inherited, and may yet be adopted. */
