@@ -28,6 +28,7 @@
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
+#   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
 #   arm64        the unit tests, cross-built for arm64, under qemu-user (needs root)
 #   soak         all features under random faults, checking for lost records and resource leaks
@@ -66,8 +67,10 @@ run_suite() (
     sim) build clang --target sim && build release ;;
     exhaustive) build asan && build release ;;
     interop) build asan --target test_programs && markers=interop ;;
-    clang | image | hosts | debian | arm64) ;; # These tests make their own builds.
+    clang | image | debian | arm64) ;; # These tests make their own builds.
+    hosts) build release --target test_programs ;;
     memory | overload) build release && export TMPDIR=${TMPDIR:-/var/tmp} ;; # /tmp is often in memory.
+    drills) build release --target test_programs && export PYTEST_ADDOPTS="-n 4 ${PYTEST_ADDOPTS:-}" ;; # A drill mostly waits.
     *) build release ;;
     esac
     echo "Running the suite $1 with SIM_FIRST=$SEED"

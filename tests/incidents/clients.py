@@ -139,7 +139,7 @@ class Clients:
         """Shows whether the quorum works. The change of a broker's setting goes through that broker, so each gets its turn."""
         def on_done(started, future):
             self._record(CHANGE_METADATA, started, future.exception())
-        client = admin.AdminClient(self._config('operator', *(['sasl.username=admin'] if self.cluster.authority else [])))
+        client = admin.AdminClient(self._config('operator', *self.cluster.admin_settings))
         nodes = itertools.cycle(self.cluster.broker_nodes)
         while not self.stopping.wait(1.5):
             entry = admin.ConfigEntry('log.cleaner.backoff.ms', str(15000 + next(self.numbers) % 997),

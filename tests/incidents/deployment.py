@@ -48,6 +48,7 @@ class Deployment(Cluster):
         super().__init__(max(brokers), *settings, own_hosts=True, **node_options)
         self.nodes, self.voter_nodes, self.broker_nodes = self.brokers, list(map(self.broker, voters)), list(map(self.broker, brokers))
         self.authority = Authority() if is_secure else None
+        self.admin_settings = ['sasl.username=admin'] if is_secure else []  # These follow client_settings.
         self.replication_port = CLIENT_PORT if shares_listener else INTERNAL_PORT
         self.addresses = ['%s:%d' % (node.host.name, CLIENT_PORT) for node in self.broker_nodes]
         self.bootstrap = ','.join(self.addresses)

@@ -1,11 +1,13 @@
 """Blank Debian hosts: containers that boot systemd, each on its own host of a Network, and an operator's machine that reaches them."""
 import contextlib
+import fcntl
 import os
 import shutil
 import signal
 import subprocess
 import tempfile
 import unittest
+import uuid
 from pathlib import Path
 
 from tests.support import resources
@@ -28,10 +30,25 @@ STAND_INS = {
            'bash -c "cd && ${*:2}"',
     'scp': 'host=${!#}; exec cp -rp "${@:2:$#-2}" "$HOSTS/${host%:}/tree/root"',
 }
+SUDO = '[ "$1" != -u ] || exec runuser -u "$2" -- "${@:3}"; exec "$@"'
+RUN_ID = os.environ.get('PYTEST_XDIST_TESTRUNUID') or uuid.uuid4().hex
 
 
 def prepare():
-    """Builds the packages, and returns the path of a minimal Debian's archive. This needs the machine's own network."""
+    """Builds the packages once for all workers, and returns the path of a minimal Debian's archive. This needs the machine's own network."""
+    (ROOT / 'build').mkdir(exist_ok=True)
+    with open(ROOT / 'build/hosts-prepared', 'a+') as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        run_id, _, archive = file.read().partition(' ')
+        if run_id != RUN_ID:
+            archive = build_packages_and_archive()
+            file.truncate(0)
+            file.write('%s %s' % (RUN_ID, archive))
+        return archive
+
+
+def build_packages_and_archive():
     done = subprocess.run(['bash', '-c', PREPARE], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode == CANNOT_RUN:
         raise unittest.SkipTest(done.stdout[-1000:])
@@ -58,6 +75,7 @@ class DebianHost:
         self.folder = site.root / 'hosts' / name
         self.tree = self.folder / 'tree'
         self.cgroups = [parent / ('barnabas-%d-%s' % (os.getpid(), name)) for parent in own_cgroups()]
+        self.mounts = {}  # Maps a path in the container to a folder that each boot mounts there.
         self.reinstall()
 
     def reinstall(self):
@@ -67,7 +85,8 @@ class DebianHost:
         (self.tree / 'etc/hostname').write_text(self.name + '\n')
         (self.tree / 'var/log/journal').mkdir(exist_ok=True)
         shutil.copy(self.site.network.hosts_file, self.tree / 'etc/hosts')
-        write_script(self.tree / 'usr/local/bin/sudo', 'exec "$@"')
+        write_script(self.tree / 'usr/local/bin/sudo', SUDO)
+        self.site.equip(self)
 
     def boot(self):
         """Returns when systemd accepts commands, which may be before the units have started."""
@@ -78,7 +97,8 @@ class DebianHost:
             self.process = subprocess.Popen(
                 ['sh', '-c', enter + 'exec "$@"', '-', 'systemd-nspawn', '--boot', '--register=no', '--keep-unit',
                  '--system-call-filter=cachestat', '--network-namespace-path=/proc/%d/ns/net' % self.namespace.process.pid,
-                 '--machine=' + self.cgroups[0].name, '--directory=%s' % self.tree],
+                 '--machine=' + self.cgroups[0].name, '--directory=%s' % self.tree,
+                 *('--bind=%s:%s' % (folder, path) for path, folder in self.mounts.items())],
                 stdin=subprocess.DEVNULL, stdout=console, stderr=console)
         wait_for('%s boots' % self.name, self.has_booted)
 
@@ -110,12 +130,15 @@ class DebianHost:
 
 
 class Site:
-    """`hosts` has the running hosts host1, host2 and so on. The operator's folder is `root`, with the packages in build/packages."""
+    """`hosts` has the running hosts host1, host2 and so on. The operator's folder is `root`, with the packages in build/packages.
 
-    def __init__(self, archive, count):
-        self.archive, self.hosts = archive, {}
+    `equip` is called with each host after its installation, and before it boots.
+    """
+
+    def __init__(self, archive, count, equip=lambda host: None):
+        self.archive, self.equip, self.hosts = archive, equip, {}
         self.root = Path(tempfile.mkdtemp(prefix='barnabas-hosts.', dir='/var/tmp'))  # /tmp may be mounted without devices.
-        self.network = Network(count)
+        self.network = Network(count, large_frames=True)
         resources.register(self)
         with open(self.network.hosts_file, 'a') as file:
             file.writelines('%s host%d\n' % (host.ip_address, number) for number, host in self.network.hosts.items())
@@ -130,12 +153,13 @@ class Site:
             self.hosts[number].boot()
 
     def run(self, *command, status=0, data=''):
+        """Returns the output, with the errors unless `status` is 0. A `status` of None accepts any exit status."""
         done = subprocess.run(command, cwd=self.root, env=self.environment, input=data, capture_output=True, text=True, timeout=600)
-        assert done.returncode == status, '%s\n%s%s' % (command, done.stdout, done.stderr)
+        assert status in (None, done.returncode), '%s\n%s%s' % (command, done.stdout, done.stderr)
         return done.stdout + (done.stderr if status != 0 else '')
 
     def shell(self, line, **options):
-        return self.run('bash', '-ec', line, **options)
+        return self.run('bash', '-o', 'pipefail', '-ec', line, **options)
 
     def close(self):
         resources.unregister(self)
