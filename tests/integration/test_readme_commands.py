@@ -1,4 +1,4 @@
-"""Runs the README's command blocks, in order, as one bash script that stops at the first failure.
+"""Runs the command blocks of the README and of the tour, in order, as one bash script that stops at the first failure.
 
 A private network namespace makes the default ports available, and a PID namespace ends any leftover processes. The
 script uses the binaries under test: cmake, package installation and tests/run.sh are replaced by stubs. A command
@@ -20,9 +20,10 @@ UNSHARE = ['unshare', '--net', '--pid', '--kill-child', '--mount-proc'] + (['--m
 
 
 def readme_script():
-    blocks = re.findall(r'^```sh\n(.*?)^```', (ROOT / 'README.md').read_text(), re.MULTILINE | re.DOTALL)
+    pages = (ROOT / 'README.md').read_text() + (ROOT / 'broker/docs/tour.md').read_text()
+    blocks = re.findall(r'^```sh\n(.*?)^```', pages, re.MULTILINE | re.DOTALL)
     script, checks = re.subn(r'(?m)^(.*?) +# prints (.*)$', r'output=$(\1); test "$output" = "\2"', ''.join(blocks))
-    assert checks > 0, 'README.md has no command with a "# prints" comment'
+    assert checks > 0, 'the pages have no command with a "# prints" comment'
     return script
 
 
