@@ -46,11 +46,9 @@ static const struct {
     const char *singular;
     const char *plural;
     const char *remedy;
-    const char *runbook; /* NULL if there is none, or if it depends on more than the fault. */
 } faults[NO_FAULT] = {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
-                       "free space on the disk, then start the broker if it has stopped",
-                       RUNBOOK_FULL_DISK},
+                       "free space on the disk, then start the broker if it has stopped"},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
     [SILENT] = {MODEL_REASON_FENCED, "is fenced and not responding",
                 "are fenced and not responding",
@@ -64,11 +62,11 @@ static const struct {
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
                     "have failed log directories",
-                    "mount or repair the disk, then restart the broker", RUNBOOK_MISSING_DISK},
+                    "mount or repair the disk, then restart the broker; see " RUNBOOK_MISSING_DISK},
     [DISK_HUNG] = {MODEL_REASON_SLOW_DISK, "has a hung disk", "have hung disks",
                    "check the disk and the kernel log; the replicas return when it responds"},
     [DISK_FULL] = {MODEL_REASON_DISK_FULL, "has a full disk", "have full disks",
-                   "free space or move replicas", RUNBOOK_FULL_DISK},
+                   "free space or move replicas"},
     [PAUSED] = {MODEL_REASON_SLOW_BROKER, "was unresponsive for", "were unresponsive for up to",
                 "check the broker for restarts, CPU limits, swapping and pauses of its machine"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
@@ -307,8 +305,8 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
     } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
         text_add(c->remedy, ": barnabas cluster rebalance");
     }
-    if (faults[fault].runbook != NULL) {
-        advice_add(c->remedy, "; see %s", faults[fault].runbook);
+    if (c->reason == MODEL_REASON_DISK_FULL) {
+        advice_add(c->remedy, "; see " RUNBOOK_FULL_DISK);
     }
 }
 
