@@ -14,7 +14,7 @@ import pytest
 from tests.support import kafka_client
 from tests.support.cluster import Broker, Cluster, LineCounter, read, wait_for
 from tests.support.hosts import fill_file_system, need_namespaces
-from tests.support.programs import SEQUENCE_PRODUCER
+from tests.support.programs import BARNABAS, SEQUENCE_PRODUCER
 from tests.support.variants import Variant
 
 pytestmark = [pytest.mark.root, pytest.mark.needs('kcat', 'mount')]
@@ -185,13 +185,17 @@ class DiskFull(Disk, unittest.TestCase):
 
     def test_truncation_frees_the_active_segment(self):
         """In 0.10.0, a leader kept that segment until segment.ms had passed."""
-        self.broker.command('topic', 'create', 'old', '1', '1', 'segment.bytes=1GB')
+        self.assertEqual(self.broker.stop(), 0)
+        self.broker.settings += ['log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0']
+        self.broker.start()
+        console = [BARNABAS, '-b', self.broker.address]
+        subprocess.run([*console, 'topic', 'create', 'old', '1', '1', 'segment.bytes=1GB'], check=True)
         lines = (b'x' * 5000 + b'\n') * 2000
         self.broker.kcat('-P', '-t', 'old', data=lines)
         self.fill(leave=100000)
         subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'old', '-X', 'retries=0'], input=lines, capture_output=True)
         self.assertIn(self.data + ' is full', self.broker.log())
-        self.broker.command('topic', 'truncate', 'old', '--confirm', 'old')
+        subprocess.run([*console, 'topic', 'truncate', 'old', '--confirm', 'old'], check=True)
         self.wait('a write', lambda: self.produce_one('old', '-X', 'retries=0', '-X', 'message.timeout.ms=5000').returncode == 0)
 
 

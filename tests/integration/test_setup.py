@@ -123,7 +123,7 @@ def test_a_controller_that_the_quorum_needs_is_replaced_with_a_warning(site):
     site.init(1)
     assert 'no other node to join' in site.init('--replace-host', 1, status=2)
     site.init(2)
-    assert 'do not form a majority' in site.init('--replace-host', 1)
+    assert 'do not form a majority' in site.run('sh', '-c', '"$@" 2>&1', '-', BARNABAS, 'cluster', 'init', '--replace-host', site.host(1), '--out', 'prod')
 
 
 def test_secrets_are_private_and_the_key_of_the_ca_stays_behind(site):
