@@ -186,18 +186,20 @@ class DiskFull(Disk, unittest.TestCase):
     def test_truncation_frees_the_active_segment(self):
         """In 0.10.0, a leader kept that segment until segment.ms had passed. A write that waits in it still keeps it (README)."""
         self.assertEqual(self.broker.stop(), 0)
-        self.broker.settings += ['log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0']
+        self.broker.settings += ['log.retention.check.interval.ms=200']
         self.broker.start()
         console = [BARNABAS, '-b', self.broker.address]
         subprocess.run([*console, 'topic', 'create', 'old', '1', '1', 'segment.bytes=1GB'], check=True)
         lines = (b'x' * 5000 + b'\n') * 2000
         self.broker.kcat('-P', '-t', 'old', data=lines)
-        self.broker.kcat('-P', '-t', 'live', data=b'x\n')
-        self.fill(leave=100000)
-        subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', 'live', '-X', 'retries=0'], input=lines[:500000], capture_output=True)
-        self.assertIn(self.data + ' is full', self.broker.log())
-        subprocess.run([*console, 'topic', 'truncate', 'old', '--confirm', 'old'], check=True)
-        self.wait('a write', lambda: self.produce_one('live', '-X', 'retries=0', '-X', 'message.timeout.ms=5000').returncode == 0)
+
+        def accepts_write():
+            return self.produce_one('live', '-X', 'retries=0', '-X', 'message.timeout.ms=5000').returncode == 0
+        self.wait('the first write', accepts_write)
+        self.fill(leave=2 << 20)  # This is within the space that is reserved for the metadata.
+        self.wait('a full disk', lambda: not accepts_write() and self.data + ' is full' in self.broker.log())
+        subprocess.run([*console, 'topic', 'truncate', 'old', '--confirm', 'old', '--timeout', '60'], check=True)
+        self.wait('a write', accepts_write)
 
 
 class FullDiskInCluster(Disk, unittest.TestCase):
