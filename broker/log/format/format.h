@@ -107,7 +107,7 @@ struct segment_index {
     struct index_time *times;
     size_t time_count;
     size_t time_capacity;
-    bool omits_batches; /* The scan that built the indexes has passed damage. */
+    bool omits_batches; /* The scan that built the indexes skipped damaged batches. */
 };
 
 void index_free(struct segment_index *index);
