@@ -6,7 +6,8 @@
  *
  * The request is a Fetch from Kafka's debugging consumer, which any replica serves. Its private tag
  * makes barnabasd serve the whole log, and report where its own damage ends. For a tiered or
- * backed-up topic, remote storage is the last source.
+ * backed-up topic, remote storage is the last source. If the log's own bytes would need a guessed
+ * leader epoch, they are used only after every source has answered without a copy.
  *
  * Failure modes: if no replica has the first batch of a range, the attempt continues after the
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
@@ -64,6 +65,7 @@ struct repair {
     struct err_text reasons; /* Why each replica could not help. */
     bool asked_remote;       /* Remote storage has been asked for `offset`. */
     int64_t remote_until_ms; /* The deadline while that read is polled with `timer`, or else 0. */
+    bool tried_locally;
     bool fetching;
     struct rpc_call call;
     struct fetch_request request;
@@ -313,11 +315,23 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         on_patched(repair);
         return;
     }
-    if (repair->asked_count > 0 || repair->asked_remote) {
-        note_stored_copy(repair);
-        note_reason(repair, true, text->text);
-    }
+    note_stored_copy(repair);
+    note_reason(repair, true, text->text);
     ask_next_source(repair);
+}
+
+static void on_repaired_locally(void *ctx, enum err error, const struct err_text *text)
+{
+    struct repair *repair = ctx;
+    repair->tried_locally = true;
+    if (end_round_on_error(repair, error, text)) {
+        return;
+    }
+    if (error == ERR_NONE) {
+        on_patched(repair);
+    } else {
+        ask_next_source(repair);
+    }
 }
 
 static const struct fetch_response_partition *find_partition(const struct fetch_response *response)
@@ -568,6 +582,10 @@ static void ask_next_source(struct repair *repair)
         read_remote(repair);
         return;
     }
+    if (broker_id < 0 && !repair->tried_locally && !repair->unanswered) {
+        log_repair_locally(repair->replica->log, repair->offset, on_repaired_locally, repair);
+        return;
+    }
     if (broker_id < 0 && repair->resume_at < range->next_offset) {
         repair->asked_remote = false;
         repair->offset = repair->resume_at;
@@ -630,7 +648,12 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->is_stored_elsewhere = false;
     prefer_complete_leader(repair);
     repair->reasons.text[0] = '\0';
-    log_repair_locally(log, repair->offset, on_repaired, repair);
+    repair->tried_locally = false;
+    if (log_damage_has_unknown_epoch(log, repair->offset)) {
+        ask_next_source(repair);
+    } else {
+        log_repair_locally(log, repair->offset, on_repaired_locally, repair);
+    }
 }
 
 void repair_start(struct replica *replica)

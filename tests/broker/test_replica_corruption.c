@@ -1200,6 +1200,35 @@ static void test_copy_without_spare_replica(void **state)
     three_brokers_free(t);
 }
 
+/* Seed 69100001 gave an epoch's first batch the previous epoch. A sole replica still has to. */
+static void test_unknown_epoch_is_not_guessed(void **state)
+{
+    (void)state;
+    enum { IN_EPOCH = 13 };
+    for (int32_t replicas = 1; replicas <= 2; replicas++) {
+        struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", RECORDS);
+        int64_t first_epoch_bytes = log_bytes(replica_log(brokers_replica(t, 1, "t")));
+        brokers_reassign(t, "t", (int32_t[]){1, 2}, replicas);
+        brokers_run(t, 1000);
+        brokers_produce(t, "t", 3);
+        brokers_run(t, CHECKPOINT_MS);
+        brokers_kill(t, 1);
+        struct sim_node *node = brokers_get(t, 1)->node;
+        flip_segment_bit(t, 1, "t", first_epoch_bytes + IN_EPOCH);
+        sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint");
+        sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint.tmp");
+        sim_disk_remove(node, "/data/b/.barnabas-commits");
+        brokers_start(t, 1);
+        brokers_run(t, 15000);
+        assert_int_equal(stats_of(t, 1).repaired, 1);
+        assert_true(same_log(t, 1, replicas, "t"));
+        assert_int_equal(brokers_read(t, replicas, "t", 0), RECORDS + 3);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1229,6 +1258,7 @@ int main(void)
         cmocka_unit_test(test_leader_fails_during_copy),
         cmocka_unit_test(test_complete_replica_takes_over),
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
+        cmocka_unit_test(test_unknown_epoch_is_not_guessed),
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
         cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),

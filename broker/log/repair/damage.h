@@ -55,6 +55,9 @@ const struct log_damage *log_damage_from(const struct log *log, int64_t offset);
 /* Returns true if the leader epoch that seems to end at `end_offset` may end earlier, because the
  * epochs were rebuilt while the batches before that offset were damaged. */
 bool log_damage_hides_epochs(const struct log *log, int64_t end_offset);
+/* Returns true if log_repair_locally would have to guess the leader epoch of the batch at `offset`:
+ * its header is damaged, the epochs were rebuilt without it, and its neighbours' epochs differ. */
+bool log_damage_has_unknown_epoch(const struct log *log, int64_t offset);
 /* Returns true if the log has confirmed that the damaged `offset` has an epoch below `epoch`. */
 bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epoch);
 /* Returns true if the first segment of the metadata log is known to be damaged below the log start

@@ -75,6 +75,13 @@ bool log_damage_hides_epochs(const struct log *log, int64_t end_offset)
     return entry != NULL && entry->unindexed;
 }
 
+bool log_damage_has_unknown_epoch(const struct log *log, int64_t offset)
+{
+    const struct damage_entry *entry = damage_list_find(log, offset);
+    return entry != NULL && entry->header_only && entry->may_lack_epochs &&
+           epochs_at(&log->epochs, offset) != epochs_at(&log->epochs, entry->range.next_offset);
+}
+
 bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epoch)
 {
     int32_t cached = epochs_at(&log->epochs, offset);
