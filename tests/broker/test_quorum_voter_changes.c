@@ -548,6 +548,36 @@ static void test_new_quorum_replaces_a_voter_with_another_directory_id(void **st
     }
 }
 
+/* In 0.10.0, it elected the voter that lacked the last committed records. */
+static void a_voter_that_has_lost_only_its_log_does_not_vote(void **state)
+{
+    (void)state;
+    start_cluster(1, 1, 2);
+    assert_int_equal(add_voter(2), KAFKA_NONE);
+    assert_int_equal(add_voter(3), KAFKA_NONE);
+    assert_true(cluster_run(&cluster, all_agree, 5000));
+    struct member *complete = &cluster.members[0];
+    struct member *emptied = &cluster.members[1];
+    struct member *outdated = &cluster.members[2];
+    member_crash(outdated, SIM_KILL);
+    cluster_expect_progress(&cluster, 20000);
+    member_crash(complete, SIM_KILL);
+    member_crash(emptied, SIM_KILL);
+    sim_disk_remove(emptied->node, LOG_DIR);
+    emptied->wiped = true;
+    member_start(emptied);
+    member_start(outdated);
+    cluster_run(&cluster, NULL, 60000);
+    assert_null(cluster_leader(&cluster));
+
+    member_start(complete);
+    cluster_expect_progress(&cluster, 20000);
+    assert_true(cluster_run(&cluster, all_agree, 10000));
+    member_crash(complete, SIM_KILL);
+    cluster_expect_progress(&cluster, 20000);
+    cluster_destroy(&cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -561,6 +591,7 @@ int main(void)
         cmocka_unit_test(a_lost_disk_is_replaced),
         cmocka_unit_test(a_controller_joins_by_itself),
         cmocka_unit_test(a_duplicate_does_not_replace_a_running_voter),
+        cmocka_unit_test(a_voter_that_has_lost_only_its_log_does_not_vote),
         cmocka_unit_test(snapshots_carry_the_voters),
         cmocka_unit_test(a_static_quorum_is_raised_to_version_1),
         cmocka_unit_test(static_quorum_uses_version_0_formats),
