@@ -80,6 +80,9 @@ static int64_t count_nested(struct wire_value parent, int32_t name_bytes, int64_
             for (int32_t k = 0; value.type != NULL && k < count; k++) {
                 total += count_nested(wire_value_item(value, k), name_bytes, weight);
             }
+        } else if (value.at != NULL && value.type != NULL) {
+            value.at = value.field->flags & WIRE_POINTER ? *(void **)value.at : value.at;
+            total += value.at != NULL ? count_nested(value, name_bytes, weight) : 0;
         } else if (!has_name && value.at != NULL && value.field->kind == WIRE_KIND_STR) {
             has_name = true;
             weight += wire_value_name(value).size / name_bytes;

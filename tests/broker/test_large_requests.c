@@ -15,6 +15,7 @@
 #include "common/wire/messages/list_config_resources.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/metadata.h"
+#include "common/wire/messages/streams_group_heartbeat.h"
 
 enum { TOPICS = 210, FIXTURE_TOPICS = 2 };
 
@@ -262,11 +263,27 @@ static void denied_entries_are_limited(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* A topology is a struct outside any array. Release 0.10.0 did not count its entries. */
+static void the_entries_of_a_topology_are_limited(void **state)
+{
+    (void)state;
+    struct streams_group_heartbeat_request *request =
+        request_new(WIRE_STREAMS_GROUP_HEARTBEAT, &arena);
+    request->topology = arena_array(&arena, 1, sizeof *request->topology);
+    ALLOC_ITEMS(&arena, request->topology->subtopologies, 1);
+    raw_conn_call(client, WIRE_STREAMS_GROUP_HEARTBEAT, 0, request, &arena);
+    ALLOC_ITEMS(&arena, request->topology->subtopologies.items[0].source_topics, 10 * TOPICS);
+    raw_conn_send(client, WIRE_STREAMS_GROUP_HEARTBEAT, 0, request);
+    one_broker_run(server, 1000);
+    assert_true(client->closed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_listing_lets_others_run_and_sees_one_image),
         TEST(other_listings_are_complete),
+        TEST(the_entries_of_a_topology_are_limited),
         TEST(repeating_a_group_does_not_repeat_its_configs),
         TEST(every_config_of_every_topic_may_be_deleted_at_once),
         TEST(a_broker_may_stop_during_a_listing),
