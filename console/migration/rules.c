@@ -91,7 +91,7 @@ static const struct limitation tiering_option = {
     MIGRATION_BLOCKER, "the built-in tiered storage does not have this option of the plug-in",
     "Return to the default value; `barnabasd --check-config` gives the reason."};
 static const struct limitation backups = {
-    MIGRATION_WARNING, "Apache Kafka and Barnabas 0.9.0 neither update nor delete backups",
+    MIGRATION_WARNING, "Apache Kafka neither updates nor deletes backups",
     "Before going back, remove the setting with `barnabas topic alter-config`."};
 
 #define KAFKA "org.apache.kafka."

@@ -239,13 +239,13 @@ static void check_goal(const struct survey *s,
             s->report, MIGRATION_WARNING, object,
             "Before going back, let the drain finish and unregister the broker, or set its "
             "cordoned.log.dirs.",
-            "Under Apache Kafka or Barnabas 0.9.0, a drained broker receives new replicas again.");
+            "Under Apache Kafka, a drained broker receives new replicas again.");
     }
     if (goal->moves_running > 0 || (goal->requested && goal->state != HEALING_GOAL_DONE)) {
         migration_report_add(
             s->report, MIGRATION_WARNING, object,
             "Before going back, let it finish or stop it with `barnabas healing cancel`.",
-            "Under Apache Kafka or Barnabas 0.9.0, the %s goal starts no further moves, and its "
+            "Under Apache Kafka, the %s goal starts no further moves, and its "
             "running moves lose their throttle.",
             healing_trigger_name(goal->trigger));
     }
@@ -276,7 +276,7 @@ static void check_restores(const struct survey *s)
             migration_report_add(
                 s->report, MIGRATION_BLOCKER, survey_name(s, "topic", t->name),
                 "Before going back, let the restore and `barnabas backup take-over` finish.",
-                "Apache Kafka or Barnabas 0.9.0 would misread or delete the objects borrowed from "
+                "Apache Kafka would misread or delete the objects borrowed from "
                 "the key prefix '%s'.",
                 wire_str_dup(s->arena, t->key_prefix));
         }
@@ -294,7 +294,7 @@ static void check_blocked_users(const struct survey *s)
             s->report, MIGRATION_WARNING, survey_name(s, "principal", p->name),
             "Before going back, remove its credentials and tokens, or deny it everything with "
             "ACLs.",
-            "Under Apache Kafka or Barnabas 0.9.0, a blocked user can log in again.");
+            "Under Apache Kafka, a blocked user can log in again.");
     }
 }
 
@@ -308,7 +308,7 @@ static void check_held_topics(const struct survey *s)
         migration_report_add(
             s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name),
             "Before going back, run `barnabas topic undelete` or `barnabas topic purge`.",
-            "Under Apache Kafka or Barnabas 0.9.0, a deleted topic can no longer be undeleted or "
+            "Under Apache Kafka, a deleted topic can no longer be undeleted or "
             "restored.");
     }
     if (response.renamed_tiered_count > 0) {
@@ -330,7 +330,7 @@ static void check_policies(const struct survey *s)
         migration_report_add(
             s->report, MIGRATION_WARNING, "cluster",
             "Before going back, replace the rules in `barnabas policy list` with plug-ins or ACLs.",
-            "Under Apache Kafka or Barnabas 0.9.0, tenant policies are kept but not enforced.");
+            "Under Apache Kafka, tenant policies are kept but not enforced.");
     }
 }
 

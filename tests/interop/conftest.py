@@ -3,7 +3,6 @@ import pytest
 
 from tests.support.java import Tools
 from tests.support.s3_server import DEFAULT_KIND, S3Server
-from tests.support.software import Kafka, older_release
 
 
 @pytest.fixture
@@ -11,12 +10,6 @@ def tools():
     """Kafka's command line tools."""
     with Tools() as running:
         yield running
-
-
-@pytest.fixture(params=[pytest.param('kafka', marks=pytest.mark.interop), pytest.param('older_release', marks=pytest.mark.upgrade)])
-def other_software(request):
-    """The software that a cluster goes back to. Release 0.9.0, like Kafka, has no stored tables."""
-    return Kafka(defaults=()) if request.param == 'kafka' else older_release('62735d98')
 
 
 @pytest.fixture(scope='module')

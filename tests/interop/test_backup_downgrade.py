@@ -1,7 +1,6 @@
-"""Tests the ways back after backups, restores, a held deleted topic and an undeleted one, with policies stored.
+"""Tests the way back after backups, restores, a held deleted topic and an undeleted one, with policies stored.
 
-The node goes back to Apache Kafka with Aiven's plug-in, or to an older barnabasd. It serves and extends every topic, and then
-comes forward again.
+The node goes back to Apache Kafka with Aiven's plug-in. It serves and extends every topic, and then comes forward again.
 """
 import json
 import struct
@@ -11,16 +10,16 @@ from pathlib import Path
 
 import pytest
 
-from tests.interop.differential.tiered_fixture import PLUGIN, Store, local_segments
+from tests.interop.differential.tiered_fixture import Store, local_segments
 from tests.interop.mixed_cluster import SwitchedNode
 from tests.support.backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, free_ports
 from tests.support.kafka_client import Conn
 from tests.support.programs import BARNABAS
 from tests.support.retrying_client import Client, one_topic
-from tests.support.software import THIS_BUILD
+from tests.support.software import THIS_BUILD, Kafka
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.long, pytest.mark.interop, pytest.mark.timeout(3600)]
 
 RECORDS = 20
 TIMEOUT_S = 300
@@ -105,17 +104,9 @@ class BackedUpCluster(Cluster):
         return list(Path(self.node.data).glob('held-0*'))
 
 
-def directory_settings(root):
-    return ['remote.log.storage.system.enable=true', 'rsm.config.storage.root=' + root,
-            'rsm.config.storage.backend.class=%sstorage.filesystem.FileSystemStorage' % PLUGIN,
-            'remote.log.manager.task.interval.ms=200', 'log.retention.check.interval.ms=200',
-            *('rlmm.config.remote.log.metadata.topic.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr'))]
-
-
 @pytest.mark.parametrize('from_snapshot', [False, True], ids=['log', 'snapshot'])
-def test_go_back_and_forward(other_software, from_snapshot, tmp_path):
-    store_settings = Store().settings if other_software.is_kafka else directory_settings(str(tmp_path))
-    cluster = BackedUpCluster(*store_settings, *['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
+def test_go_back_and_forward(from_snapshot):
+    cluster = BackedUpCluster(*Store().settings, *['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
     with Conn(cluster.bootstrap) as conn:
         for topic, configs in TOPICS.items():
             assert conn.create_topic(topic, 1, 1, configs) == 0
@@ -143,7 +134,7 @@ def test_go_back_and_forward(other_software, from_snapshot, tmp_path):
     for topic in '__consumer_offsets', '__transaction_state':
         assert any(b'owner' in path.read_bytes() for path in Path(cluster.node.data).glob(topic + '-0/*.log')), topic
 
-    cluster.run(other_software)
+    cluster.run(Kafka(defaults=()))
     transaction.end(True)  # This retry succeeds only if the record with the held marker was loaded.
     for topic in cluster.records:
         cluster.write(topic)
@@ -157,8 +148,8 @@ def test_go_back_and_forward(other_software, from_snapshot, tmp_path):
     cluster.stop()
 
     cluster.run(THIS_BUILD)
-    if other_software.is_kafka:  # Its snapshots omit the topic configs that it does not know.
-        cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
+    # Kafka's snapshots omit the topic configs that it does not know.
+    cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
     cluster.restore('table', 'after-coming-forward')
     cluster.check_tenant(b'forward')
     rules = json.loads(cluster.console_result('policy', 'list', '--format', 'json').stdout)

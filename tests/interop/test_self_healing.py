@@ -1,4 +1,4 @@
-"""Tests self-healing with software that does not have it: Kafka's tools, Kafka and an older barnabasd.
+"""Tests self-healing with software that does not have it: Apache Kafka and its tools.
 
 The whole cluster goes back while a drain is running, once from the metadata log and once from a snapshot. It then comes
 forward one node at a time, and the drain must finish without a new command.
@@ -16,7 +16,7 @@ from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.kafka_client import Conn, text
 from tests.support.programs import BARNABAS, BARNABASD
 from tests.support.record_batch_builder import batch_of
-from tests.support.software import THIS_BUILD
+from tests.support.software import THIS_BUILD, Kafka
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
 
@@ -121,8 +121,9 @@ def test_list_and_cancel(tools):
     cluster.finish()
 
 
+@pytest.mark.interop
 @pytest.mark.parametrize('from_snapshot', [False, True], ids=['log', 'snapshot'])
-def test_go_back_and_forward(other_software, from_snapshot):
+def test_go_back_and_forward(from_snapshot):
     cluster = DrainingCluster(*['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
     problems = cluster.migration_problems(cluster.brokers[0])
     assert 'receives new replicas again' in problems and 'lose their throttle' in problems, problems
@@ -135,7 +136,7 @@ def test_go_back_and_forward(other_software, from_snapshot):
         assert not any(b'trigger=drain' in node.snapshot() for node in cluster.brokers)
 
     before = cluster.undrained()
-    cluster.replace(cluster.brokers, other_software)
+    cluster.replace(cluster.brokers, Kafka(defaults=()))
     cluster.until('the running moves finish', lambda: not cluster.moving(), TIMEOUT_S)
     waiting = cluster.undrained()
     assert waiting and waiting < before, (waiting, before)
