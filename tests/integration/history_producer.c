@@ -8,7 +8,7 @@
  *
  *   send NUMBER PARTITION TIME
  *   ok NUMBER PARTITION OFFSET TIME     acknowledged
- *   fail NUMBER PARTITION TIME ERROR    last attempt rejected (definite with retries=0)
+ *   fail NUMBER PARTITION TIME ERROR    the only attempt was rejected
  *   info NUMBER PARTITION TIME ERROR    outcome unknown */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
@@ -16,6 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+/* The default retry.backoff.ms, less the jitter of 20% (KIP-580). */
+enum { RETRY_BACKOFF_MIN_US = 80000 };
 
 static volatile sig_atomic_t stopping;
 
@@ -43,8 +46,10 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void 
         return;
     }
     /* Only these errors prove that nothing was appended. NOT_LEADER_OR_FOLLOWER and timeouts can
-     * occur after the append. */
-    int rejected = message->err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS ||
+     * occur after the append. The former causes another attempt even with retries=0; see
+     * findings/librdkafka-resends-although-retries-is-zero.sh. */
+    int is_first_attempt = rd_kafka_message_latency(message) < RETRY_BACKOFF_MIN_US;
+    int rejected = (message->err == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS && is_first_attempt) ||
                    message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
     printf("%s %ld %d %ld %s\n", rejected ? "fail" : "info", number, message->partition, now_us(),
            rd_kafka_err2str(message->err));
