@@ -13,7 +13,7 @@ from tests.support.programs import HISTORY_PRODUCER
 PARTITIONS = 3
 BACKED_UP = ('ledger', 'compacted', 'tiered')
 SETTINGS = ('self.healing.rebuild.delay.ms=5000', 'deleted.topic.retention.ms=3600000', 'remote.backup.target.min.ms=60000',
-            'remote.backup.interval.ms=20000')
+            'remote.backup.interval.ms=20000', 'remote.backup.history.ms=300000')
 FIELDS = '%p %o %k %s'
 
 

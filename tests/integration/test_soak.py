@@ -4,10 +4,9 @@ The faults and history checks are those of test_network_faults.py, except that b
 and soak_recovery.py add the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
 1 MiB. Its open file count must be stable, and no broker may log an ERROR.
 
-The broker keeps up to 32 MiB of free buffers, and releases them after a minute in which it used under 10% of a core
-(broker/os/os.c). A leak raises the lowest level too, so the test compares the minimum of the second quarter of the run with that
-of the last. On a slow machine a quarter may have no such minute, which raises its minimum. The logs and caches need a quarter of an
-hour to reach their limits, so a run of under an hour does not judge the memory or the open files.
+Broker 1 has a small memory plan, because by default its history and its free buffers take hours to reach their limits. A leak
+raises the lowest level too, so the test compares the minimum of the second quarter of the run with that of the last. The logs and
+caches need a quarter of an hour to reach their limits, so a run of under an hour does not judge the memory or the open files.
 """
 import os
 import random
@@ -15,6 +14,7 @@ import re
 import shutil
 import threading
 import time
+import traceback
 from pathlib import Path
 from unittest import mock
 
@@ -33,6 +33,7 @@ LOGS = ROOT / 'build/soak-logs'
 SAMPLE_S = 5
 JUDGED_RUN_S = 3600
 MAX_GROWTH_KIB = 1024
+MEMORY_PLAN_BYTES = 128 << 20
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'glibc.malloc.tcache_count=0'
 # Each segment and leader epoch costs memory. Short retention and frequent metadata snapshots keep their number
@@ -94,9 +95,16 @@ class TopicChurn(faults.TopicCreator):
         while not self.stopping.wait(1):
             name = 'p-%d' % self.requested
             self.requested += 1
-            if self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000, configs=[('deleted.topic.retention.ms', '30000')]), 36):
-                while not self.retry(lambda conn: conn.delete_topic(name, timeout_ms=2000), 3) and not self.stopping.wait(1):
-                    pass
+            self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000, configs=[('deleted.topic.retention.ms', '30000')]), 36)
+            self.retry(self.delete_listed, 0)
+
+    @staticmethod
+    def delete_listed(conn):
+        """A creation that has timed out can take effect much later."""
+        for topic, _ in conn.leaders():
+            if topic.startswith('p-'):
+                conn.delete_topic(topic, timeout_ms=2000)
+        return 0
 
 
 class Soak(faults.Namespaces):
@@ -114,6 +122,7 @@ class Soak(faults.Namespaces):
         secured = soak_features.configure(self.servers)
         first = self.servers.broker(1)
         self.heap = os.path.join(first.root, 'heap')
+        first.settings.append('node.memory.max.bytes=%d' % MEMORY_PLAN_BYTES)
         first.preload.append(HEAP_USAGE_REPORTER)
         first.environment.update(HEAP_USE=self.heap, GLIBC_TUNABLES=NO_CACHES)
         self.servers.start()
@@ -197,6 +206,8 @@ class Soak(faults.Namespaces):
                 injected += 1
                 time.sleep(random.random() * 10)
             self.recovery.rehearse_restore()
+            print('%d s left; broker 1 has %d resident KiB, %d other open files, %d allocated KiB and %d open segments' %
+                  (max(0, end - time.monotonic()), *usage.rows[-1]), flush=True)
         usage.end()
         self.creator.end()
         print('%d faults in %d s, %d topics created and deleted' % (injected, SOAK_S, self.creator.requested))
@@ -208,6 +219,11 @@ class Soak(faults.Namespaces):
                   'self-healing': self.recovery.check_self_healing, 'undelete': self.recovery.check_undelete,
                   'backups': self.recovery.check_backups, 'restores': self.recovery.check_rehearsed_restores,
                   'logs': lambda: self.assertFalse(self.errors()[:20])}
+        failed = []
         for name, check in checks.items():
-            with self.subTest(name):  # One failure must not hide the other results of a long run.
+            try:
                 check()
+            except Exception:  # One failure must not hide the other results of a long run.
+                traceback.print_exc()
+                failed.append(name)
+        self.assertEqual(failed, [], 'these checks have failed')
