@@ -151,6 +151,14 @@ static void report_tail(struct partition *p, const struct log_range *range, stru
                                          : "the later bytes do not continue it");
 }
 
+/* No file of a log that Kafka wrote shows whether local retention deleted its first segments. */
+static bool may_be_tiered_by_kafka(const struct partition *p, const struct log_range *range)
+{
+    return range->verdict == RANGE_LOST && range->evidence == EVIDENCE_LEADER_EPOCHS &&
+           p->facts.epoch_file.state == CHECKED_UNVERIFIED && p->facts.files.segments.count > 0 &&
+           p->facts.checkpoints.manifest_count == 0;
+}
+
 static void report_range(struct partition *p, const struct log_range *range)
 {
     struct file_name name = name_of(
@@ -161,6 +169,12 @@ static void report_range(struct partition *p, const struct log_range *range)
         report_tail(p, range, file);
     } else if (range->invalid != NULL) {
         report_invalid_bytes(p, range, file);
+    } else if (may_be_tiered_by_kafka(p, range)) {
+        verify_note_unknown(p->v, file,
+                            "none is needed if the topic is tiered. Otherwise start the node, "
+                            "which copies the records from another replica.",
+                            "offsets %" PRId64 " to %" PRId64 " are absent: %s", first_offset,
+                            range->next_offset - 1, judge_explain(range));
     } else if (range->verdict == RANGE_LOST) {
         verify_report(p->v, INSPECT_DAMAGED, file, p->remedy,
                       "offsets %" PRId64 " to %" PRId64 " are missing: %s%s", first_offset,

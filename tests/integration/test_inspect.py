@@ -178,6 +178,15 @@ class Inspect(unittest.TestCase):
         shutil.rmtree(os.path.join(self.dir, PARTITION))
         self.verify(DAMAGED, PARTITION + ': the partition had records')
 
+    def test_a_log_that_kafka_has_tiered_is_not_damaged(self):
+        """The local retention of Kafka 4.4.0 leaves the leader epochs, and no other trace (tests/interop/test_tiered_migration.py)."""
+        for name in self.files('0' * 20 + '.*'):
+            os.remove(name)
+        os.remove(os.path.join(self.dir, '.barnabas-segments'))
+        self.verify(DAMAGED, 'offsets 0 to 41 are missing')
+        os.remove(*self.files('leader-epoch-checkpoint.tmp'))
+        self.verify(0, 'unknown: .*offsets 0 to 41 are absent', 'if the topic is tiered')
+
     def test_an_incomplete_write_differs_from_damage(self):
         last = self.files('*.log')[-1]
         os.truncate(last, os.path.getsize(last) - 1000)

@@ -49,7 +49,7 @@ def producer_ids(node):
 def check_log(node):
     is_kafka = node.software.is_kafka
     pattern = r'ERROR .*(\.remote\.|tieredstorage|remote log|remote storage)' if is_kafka else r'\bERROR\b|runtime error'
-    errors = [line for line in node.log().splitlines() if re.search(pattern, line)]
+    errors = [line + '\n' + cause for line, cause in itertools.pairwise(node.log().split('\n')) if re.search(pattern, line)]
     assert not errors, '\n'.join(errors[:10])
 
 
