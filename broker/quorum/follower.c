@@ -217,7 +217,8 @@ void quorum_follower_update_watermark(struct quorum *quorum)
     }
     int64_t durable = log_durable_end(quorum->log);
     if (!quorum->voting_enabled && !quorum->state_file.unreadable &&
-        durable >= quorum->follower.leader_watermark && quorum_all_epochs_known(quorum)) {
+        durable >= quorum->follower.leader_watermark &&
+        (!quorum_self_is_voter(quorum) || quorum_all_epochs_known(quorum))) {
         quorum_enable_voting(quorum, "this node has replicated all committed records");
     }
     int64_t end = MIN(quorum->follower.leader_watermark, durable);

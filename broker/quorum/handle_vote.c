@@ -108,10 +108,7 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
      * would bump the epoch for an election that it may be unable to win. */
     bool can_vote = quorum_self_is_voter(quorum) || quorum_kraft_version(quorum) > 0 ||
                     quorum->voter_count == 0;
-    /* A node catches up before it is added as a voter (KIP-853). If it is asked for its vote with
-     * an empty log, it has lost that log, and with it the knowledge that it is a voter. */
-    bool has_lost_log = end == 0 && !quorum_self_is_voter(quorum);
-    if (!up_to_date || !quorum->voting_enabled || !can_vote || has_lost_log) {
+    if (!up_to_date || !quorum->voting_enabled || !can_vote) {
         return false;
     }
     switch (quorum->role) {

@@ -16,6 +16,8 @@
  *   - Every other voter has reported an empty log, so the cluster is new.
  *   - Every other voter has reported its epoch, and this node has fsynced the log up to the high
  *     watermark of a leader whose epoch is at least as high.
+ * The rule covers every controller, because dynamic voters are listed only in the lost log. One
+ * that has caught up and is not a voter needs no epochs.
  * Meanwhile the node still sends pre-vote requests, which is how empty voters discover each other.
  * The first election of a new cluster waits up to one election timeout until all voters can vote,
  * so that the cluster survives the immediate loss of its first leader.

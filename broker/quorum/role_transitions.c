@@ -342,11 +342,19 @@ static void enter_initial_role(struct quorum *quorum)
         /* This node has an empty disk, so start a pre-vote early. A new cluster can elect a leader
          * only after the voters have learned, from each other's Vote requests, that all their logs
          * are empty. */
-        int64_t now_ms = env_now_ms(quorum->env);
-        quorum->deadline_ms =
-            now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);
+        if (quorum_self_is_voter(quorum)) {
+            int64_t now_ms = env_now_ms(quorum->env);
+            quorum->deadline_ms =
+                now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);
+        }
     }
     quorum_poll(quorum);
+}
+
+/* A controller that has lost its log has also lost the record that made it a voter. */
+static bool may_be_one_of_several_voters(const struct quorum *quorum)
+{
+    return quorum_self_is_voter(quorum) ? quorum->voter_count > 1 : quorum->config.is_controller;
 }
 
 void quorum_on_state_loaded(struct quorum *quorum)
@@ -357,8 +365,7 @@ void quorum_on_state_loaded(struct quorum *quorum)
     ASSERT(quorum->role == QUORUM_OPENING);
     quorum_epoch_limit_init(quorum);
     quorum->history_check.is_leader_unchecked = quorum_committed_end(quorum) > 0;
-    quorum->voting_enabled =
-        quorum->state_file.existed || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
+    quorum->voting_enabled = quorum->state_file.existed || !may_be_one_of_several_voters(quorum);
     if (quorum->state_file.existed && quorum_last_epoch(quorum) > 0) {
         quorum_begin_restart_wait(quorum);
     }

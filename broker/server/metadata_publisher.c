@@ -81,8 +81,9 @@ static void warn_no_leader(struct broker *broker)
                  broker->settings->metadata_dir);
     } else {
         env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
-                              "majority of the voters, or all of them in a new cluster. If most "
-                              "have lost their disks, see " RUNBOOK_LOST_QUORUM);
+                              "majority of the voters, or all of them in a new cluster. A voter "
+                              "that has lost its metadata log does not count; if too few "
+                              "remain, see " RUNBOOK_LOST_QUORUM);
     }
     if (quorum_leader(broker->quorum) < 0) {
         duplicate_leader_check(broker);

@@ -244,6 +244,19 @@ static void check_metadata(struct member *member, const struct image *image)
     }
 }
 
+/* A host that a test has added may have taken the place of the member with its id. */
+static int64_t durable_end_of(const struct cluster *cluster, const struct quorum_voter *voter)
+{
+    for (int i = cluster->count; i < cluster->nodes->count; i++) {
+        const struct broker *broker = cluster->nodes->items[i].broker;
+        if (broker != NULL && broker->quorum != NULL && quorum_log(broker->quorum) != NULL &&
+            uuid_equal(&broker->quorum->config.directory_id, &voter->directory_id)) {
+            return log_durable_end(quorum_log(broker->quorum));
+        }
+    }
+    return cluster->members[voter->id - 1].durable;
+}
+
 static void check_leader(struct member *member, bool has_advanced)
 {
     struct cluster *cluster = member->cluster;
@@ -259,7 +272,7 @@ static void check_leader(struct member *member, bool has_advanced)
     const struct quorum_voter_set *set = quorum_voters(member->quorum);
     int32_t synced = 0;
     for (int32_t i = 0; i < set->count; i++) {
-        synced += cluster->members[set->voters[i].id - 1].durable >= member->high_watermark;
+        synced += durable_end_of(cluster, &set->voters[i]) >= member->high_watermark;
     }
     if (has_advanced && 2 * synced <= set->count) {
         fail_msg("node %d advanced its high watermark to %lld, but only %d of %d voters have "

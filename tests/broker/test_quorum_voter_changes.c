@@ -578,6 +578,28 @@ static void a_voter_that_has_lost_only_its_log_does_not_vote(void **state)
     cluster_destroy(&cluster);
 }
 
+/* The node may have voted in an epoch that only the stopped voter knows. */
+static void fetching_records_does_not_restore_a_lost_vote(void **state)
+{
+    (void)state;
+    start_cluster(1, 1, 2);
+    assert_int_equal(add_voter(2), KAFKA_NONE);
+    assert_int_equal(add_voter(3), KAFKA_NONE);
+    struct member *emptied = &cluster.members[1];
+    member_crash(&cluster.members[2], SIM_KILL);
+    member_crash(emptied, SIM_KILL);
+    sim_disk_remove(emptied->node, LOG_DIR);
+    emptied->wiped = true;
+    for (int start = 0; start < 2; start++) {
+        member_start(emptied);
+        cluster_run(&cluster, NULL, 5000);
+        assert_true(log_end(quorum_log(emptied->quorum)) > 0);
+        assert_false(emptied->quorum->voting_enabled);
+        member_crash(emptied, SIM_KILL);
+    }
+    cluster_destroy(&cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -592,6 +614,7 @@ int main(void)
         cmocka_unit_test(a_controller_joins_by_itself),
         cmocka_unit_test(a_duplicate_does_not_replace_a_running_voter),
         cmocka_unit_test(a_voter_that_has_lost_only_its_log_does_not_vote),
+        cmocka_unit_test(fetching_records_does_not_restore_a_lost_vote),
         cmocka_unit_test(snapshots_carry_the_voters),
         cmocka_unit_test(a_static_quorum_is_raised_to_version_1),
         cmocka_unit_test(static_quorum_uses_version_0_formats),
