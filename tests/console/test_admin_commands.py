@@ -103,7 +103,7 @@ class Configs(AdminTest):
             self.create(topic, 1, **({'retention_ms': '1000000'} if topic == 'logs.b' else {}))
         self.assertIn('no topic matches', self.barnabas('topic', 'alter-config', 'none*', 'retention.ms=1d', status=1))
         self.assertNotIn('__', self.barnabas('topic', 'alter-config', '*', 'retention.ms=1d', '--dry-run'))
-        self.assertIn('--confirm logs.*', self.barnabas('topic', 'alter-config', 'logs.*', 'retention.ms=1d', status=1))
+        self.assertIn("--confirm 'logs.*'", self.barnabas('topic', 'alter-config', 'logs.*', 'retention.ms=1d', status=1))
         result = self.json('topic', 'alter-config', 'logs.*', 'retention.ms=1d', '--confirm', 'logs.*')
         self.assertEqual(result['done'], 3)
         self.assertIn('nothing to forget', self.barnabas('change', 'forget', 'last', status=1))
@@ -224,7 +224,7 @@ class OfflinePartition(AdminTest):
         self.assertIn('Partly done: 2 changed, 1 left out.', output)
         self.assertNotIn('To continue', output)
         self.assertEqual(self.json('change', 'describe', 'last')['status'], 'partly done')
-        self.barnabas('change', 'undo', 'last')
+        self.barnabas('change', 'undo', 'last', '--confirm', 'orders')
         self.assertEqual([len(row['replicas']) for row in self.cluster.partitions('orders').values()], [1, 1, 1])
 
 
