@@ -38,6 +38,8 @@ void recovery_explain_failure(int16_t api_key, const struct client_result *resul
             ? "; Apache Kafka and Barnabas 0.9.0 cannot block users; use `acl deny`"
         : api_key == WIRE_LIST_ADOPTABLE
             ? "; Apache Kafka and Barnabas 0.10.0 cannot adopt topics; upgrade that broker"
+        : api_key == WIRE_PURGE_BACKUP
+            ? "; Apache Kafka and Barnabas 0.10.0 cannot purge backups; upgrade every node"
             : "; " BACKUP_UNSUPPORTED_TEXT;
     err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }

@@ -129,7 +129,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         ARRAY_FIND(row, a->plan.rows, a->plan.row_count, row->data != NULL);
     LOCAL_ARENA(arena);
     if (!deleted->confirms_purges) {
-        text_add(now, "the cluster runs Barnabas 0.10.0, which cannot confirm a purge; upgrade it");
+        text_add(now, "the purge was accepted and cannot be undone, but Barnabas 0.10.0 cannot "
+                      "confirm the erasure; after the upgrade, repeat the command with --unheld");
     } else if (t == NULL && borrower != NULL) {
         text_add(now,
                  "the topic's own data is gone, but its borrowed segments were not erased; they "
