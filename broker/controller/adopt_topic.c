@@ -63,6 +63,7 @@ static enum kafka_error check_adoption(struct adoption *self)
                         "release; start, upgrade or unregister it",
                         older);
     }
+    RETURN_IF_ERROR(mixed_cluster_check_converted(image, &self->text));
     if (image_partition_record_version(image) < PARTITION_VERSION_DIRECTORIES) {
         return ERR_FAIL(&self->text, KAFKA_UNSUPPORTED_VERSION,
                         "adopting a topic needs metadata.version 3.7-IV2; upgrade that feature");

@@ -783,6 +783,8 @@ static void undelete_as_requested(struct controller *controller, struct api_call
         REFUSE_UNDELETE(call, UNSUPPORTED_VERSION,
                         "node %d cannot undelete a topic under another name; upgrade it",
                         (int)older);
+    } else if (mixed_cluster_check_converted(image, &text) != KAFKA_NONE) {
+        REFUSE_UNDELETE(call, UNSUPPORTED_VERSION, "%s", text.text);
     } else if (stored_table_room(image, STORED_FORMER_NAMES) == 0) {
         REFUSE_UNDELETE(call, INVALID_REQUEST,
                         "too many topics were undeleted under other names; delete and purge one");

@@ -98,8 +98,11 @@ static enum kafka_error check_new_restore(struct restore_update *update, const c
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
-                        "release; start, upgrade or unregister it",
-                        other);
+                        "release; start, upgrade or unregister it%s",
+                        other, row->checkpoint_id != 0 ? ". Release 0.10.0 needs --no-groups" : "");
+    }
+    if (has_new_options) {
+        RETURN_IF_ERROR(mixed_cluster_check_converted(controller->image, &update->text));
     }
     if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
         return ERR_FAIL(&update->text, KAFKA_INVALID_TOPIC_EXCEPTION,
