@@ -32,7 +32,7 @@ class Undelete(unittest.TestCase):
         c.until('no offset', lambda: c.committed('billing', 'orders') == -1)
         held, = c.rows('topic list-deleted')
         self.assertEqual((held['topic'], held['expires_ms'] - held['deleted_ms'], held['lost_partitions']), ('orders', 86400000, 0))
-        self.assertIn('be undeleted or restored', c.attempt('cluster check-migration').stdout)
+        self.assertIn('can no longer be undeleted', c.attempt('cluster check-migration').stdout)
         for broker in c.brokers:
             broker.kill9()
         c.start()
