@@ -548,7 +548,7 @@ static void test_new_quorum_replaces_a_voter_with_another_directory_id(void **st
     }
 }
 
-/* In 0.10.0, it elected the voter that lacked the last committed records. */
+/* In 0.10.0, such a voter helped to elect a candidate that lacked the last committed records. */
 static void a_voter_that_has_lost_only_its_log_does_not_vote(void **state)
 {
     (void)state;

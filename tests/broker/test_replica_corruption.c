@@ -1200,7 +1200,8 @@ static void test_copy_without_spare_replica(void **state)
     three_brokers_free(t);
 }
 
-/* Seed 69100001 gave an epoch's first batch the previous epoch. A sole replica still has to. */
+/* With simulator seed 69100001, a local repair gave an epoch's first batch the previous epoch.
+ * Only a replica that has no other source may make that guess. */
 static void test_unknown_epoch_is_not_guessed(void **state)
 {
     (void)state;
