@@ -463,6 +463,7 @@ static void test_cut_is_noticed_around_repair(void **state)
         }
         start(fx, KILL);
         expect_unreadable(fx, 2 * STRIDE);
+        assert_false(log_damage_is_unconfirmed(log_damage_at(fx->log, 0)));
         fixture_free(fx);
     }
 }
