@@ -1087,7 +1087,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .key = "leader_not_preferred", .severity = MODEL_HEALTH_OK,
         .what = "leaders not preferred",
         .cause = "leadership moved while a broker was down",
-        .advice = "press e, or run: barnabas partition elect",
+        .advice = "run: barnabas partition elect",
         .view = "partitions", .name = "moved",
         .of_partition = has_moved_leader,
         .alerts[0] = {.name = "BarnabasLeadersNotPreferred", .duration = "20m",
