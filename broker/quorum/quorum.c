@@ -57,8 +57,10 @@ static void log_opened(void *ctx, struct log *log, const struct log_open_result 
         return;
     }
     if (opened->error != ERR_NONE) {
-        struct err_text text = opened->text;
-        err_wrap(&text, "cannot load the metadata log segments");
+        struct err_text text;
+        const char *remedy = "; see \"Damaged metadata\" in the operations guide";
+        err_set(&text, "cannot load the metadata log segments: %s%s", opened->text.text,
+                opened->error == ERR_CORRUPT ? remedy : "");
         quorum_fail(quorum, opened->error, &text);
         return;
     }

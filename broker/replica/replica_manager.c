@@ -383,8 +383,11 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     if (opened->error != ERR_NONE) {
         /* Opening a log is cancelled only at shutdown, which is not worth an error message. */
         if (opened->error != ERR_CANCELLED) {
-            replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s",
-                             replica->topic, replica->key.partition, opened->text.text);
+            const char *remedy = "; the partition is copied again if another replica leads; "
+                                 "otherwise restore its files";
+            replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s%s",
+                             replica->topic, replica->key.partition, opened->text.text,
+                             opened->error == ERR_CORRUPT ? remedy : "");
         }
         replica->state = REPLICA_FAILED;
         replica->failure = replica_classify_failure(replica, opened->error);

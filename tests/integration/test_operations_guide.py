@@ -223,6 +223,24 @@ class Guide(unittest.TestCase):
         self.step(RECOVER, 4, first, {'2,3': '1,2,3'})
         self.restart_and_verify({'orders': 4})
 
+    @pytest.mark.long
+    @pytest.mark.manual
+    def test_voter_without_its_metadata_segments(self):
+        first, _, third, broker = self.nodes
+        self.create_replicated_topic()
+        self.assertEqual(third.stop(), 0)
+        for path in Path(third.data, METADATA).iterdir():
+            if path.suffix in ('.log', '.index', '.timeindex'):
+                path.unlink()
+        self.assertNotEqual(third.start(wait=False).process.wait(60), 0)
+        self.assertRegex(third.log(), r'lacks the offsets [^;]*; see "Damaged metadata"')
+        shutil.move(Path(third.data, METADATA), self.cluster.root)
+        third.start()
+        self.cluster.wait_in_sync('orders', 1, 4)
+        first.kill9()  # The repaired voter is needed for a majority.
+        self.cluster.bootstrap = broker.address
+        self.produce('orders', b'after\n')
+
     def test_recovery_after_truncating_the_damaged_log_of_the_controller(self):
         first, second, third, _ = self.nodes
         self.create_replicated_topic()

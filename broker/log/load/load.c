@@ -82,9 +82,7 @@ static enum err refuse(struct load *load, const struct log_range *range)
     }
     return ERR_FAIL(&load->task.text, ERR_CORRUPT,
                     "%s lacks the offsets %" PRId64 " to %" PRId64
-                    ", although it was synced up to offset %" PRId64
-                    "; it is copied again if another replica leads; otherwise restore the missing "
-                    "segment files",
+                    ", although it was synced up to offset %" PRId64,
                     path, range->first_offset, range->next_offset - 1, synced_end);
 }
 
