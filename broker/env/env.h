@@ -231,11 +231,11 @@ enum err env_fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
 /* Gets the file's modification time, in Unix milliseconds. */
 enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                          struct err_text *text);
-/* If the open file was removed before its last write, durably creates a copy under the path by
- * which it was opened, makes `file` refer to that copy, and sets *was_removed. No other thread may
- * be writing to it. */
-enum err env_fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
-                       struct err_text *text);
+/* Returns true if the open file was removed before its last write. Performs no I/O. */
+bool env_fs_is_removed(struct env_fs *fs, struct env_file *file);
+/* Durably creates a copy of a removed file under the path by which it was opened, and makes `file`
+ * refer to that copy. No other thread may be writing to it. */
+enum err env_fs_relink(struct env_fs *fs, struct env_file *file, struct err_text *text);
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text);
 enum err env_fs_unlink(struct env_fs *fs, const char *path, struct err_text *text);
 /* Creates a directory with mode 0700. */
@@ -515,8 +515,8 @@ struct env_fs_ops {
                      struct err_text *text);
     enum err (*modified)(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                          struct err_text *text);
-    enum err (*relink)(struct env_fs *fs, struct env_file *file, bool *was_removed,
-                       struct err_text *text);
+    bool (*is_removed)(struct env_fs *fs, struct env_file *file);
+    enum err (*relink)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*rename)(struct env_fs *fs, const char *from, const char *to, struct err_text *text);
     enum err (*unlink)(struct env_fs *fs, const char *path, struct err_text *text);
     enum err (*mkdir)(struct env_fs *fs, const char *path, struct err_text *text);

@@ -100,10 +100,14 @@ enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall
     return fs->ops->modified(fs, file, wall_ms, text);
 }
 
-enum err env_fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
-                       struct err_text *text)
+bool env_fs_is_removed(struct env_fs *fs, struct env_file *file)
 {
-    return fs->ops->relink(fs, file, was_removed, text);
+    return fs->ops->is_removed(fs, file);
+}
+
+enum err env_fs_relink(struct env_fs *fs, struct env_file *file, struct err_text *text)
+{
+    return fs->ops->relink(fs, file, text);
 }
 
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text)

@@ -419,14 +419,16 @@ static enum err fs_rename(UNUSED struct env_fs *fs, const char *from, const char
     return ERR_NONE;
 }
 
+static bool fs_is_removed(UNUSED struct env_fs *fs, struct env_file *file)
+{
+    return os_file(file)->is_removed;
+}
+
 /* Linux cannot give a removed file a name again, so its content is copied. */
-static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
-                          struct err_text *text)
+static enum err fs_relink(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     struct os_file *f = os_file(file);
-    if (!f->is_removed) {
-        return ERR_NONE;
-    }
+    ASSERT(f->is_removed);
     char path[PATH_MAX];
     struct env_file *copy = NULL;
     snprintf(path, sizeof path, "%s.tmp", f->path);
@@ -456,7 +458,6 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_re
     }
     env_file_unref(copy);
     f->is_removed = e != ERR_NONE;
-    *was_removed = e == ERR_NONE;
     return e;
 }
 
@@ -604,6 +605,7 @@ const struct env_fs_ops os_fs_ops = {
     .truncate = fs_truncate,
     .size = fs_size,
     .modified = fs_modified,
+    .is_removed = fs_is_removed,
     .relink = fs_relink,
     .rename = fs_rename,
     .unlink = fs_unlink,

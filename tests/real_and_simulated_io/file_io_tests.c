@@ -112,11 +112,11 @@ static void reading_and_writing(struct suite_job *j, struct env_fs *fs)
     JOB_CHECK(j, env_fs_sync_data(fs, file, &text) == ERR_NONE);
     JOB_CHECK(j, !env_can_sync_all(j->job.env) || env_fs_sync_all(fs, file, &text) == ERR_NONE);
     JOB_CHECK(j, holds(fs, file, "abX\0\0", 5));
-    bool was_removed = false;
-    JOB_CHECK(j, env_fs_relink(fs, file, &was_removed, &text) == ERR_NONE && !was_removed);
+    JOB_CHECK(j, !env_fs_is_removed(fs, file));
     JOB_CHECK(j, env_fs_unlink(fs, suite_path(j, "file"), &text) == ERR_NONE);
     JOB_CHECK(j, put(fs, file, "Y", 3) == ERR_NONE);
-    JOB_CHECK(j, env_fs_relink(fs, file, &was_removed, &text) == ERR_NONE && was_removed);
+    JOB_CHECK(j, env_fs_is_removed(fs, file));
+    JOB_CHECK(j, env_fs_relink(fs, file, &text) == ERR_NONE && !env_fs_is_removed(fs, file));
     JOB_CHECK(j, put(fs, file, "Z", 4) == ERR_NONE);
     env_file_unref(file);
     JOB_CHECK(j, env_fs_open(fs, suite_path(j, "file"), ENV_OPEN_READ, &file, &text) == ERR_NONE);

@@ -58,7 +58,11 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
         list_remove(&pending->node);
         list_push(&write->batches, &pending->node);
     }
-    if (write->has_gaps || (write->position == 0 && log->config->compacted)) {
+    const struct txns *aborted = &log->producers->aborted;
+    write->has_aborted_txns = txns_count_below(aborted, segment->end_offset) >
+                              txns_count_below(aborted, segment->base_offset);
+    write->writes_gap_index = write->has_gaps || (write->position == 0 && log->config->compacted);
+    if (write->writes_gap_index || write->has_aborted_txns) {
         write->log_path = mem_strdup(log->path);
     }
     write->checks_space = disk_space_charge(log, write->bytes);
@@ -98,6 +102,28 @@ static enum err write_gap_index(struct segment_write *write, struct env_fs *fs,
     return gap_writer_finish(&writer, fs, write->has_gaps, text);
 }
 
+/* The program that removed a segment may have removed its .txnindex too. If the segment returned
+ * alone, recovery would take the aborted records below the producer snapshot for committed. */
+static enum err require_txn_index(const struct segment_write *write, struct env_fs *fs,
+                                  struct err_text *text)
+{
+    return write->has_aborted_txns
+               ? txns_require_index(fs, write->log_path, write->base_offset, text)
+               : ERR_NONE;
+}
+
+static enum err open_segment(struct segment_write *write, struct env_fs *fs, struct err_text *text)
+{
+    int flags = ENV_OPEN_WRITE | (write->create ? ENV_OPEN_CREATE : 0);
+    enum err e = env_fs_open(fs, write->path, flags, &write->file, text);
+    if (e != ERR_NOT_FOUND) {
+        return e;
+    }
+    RETURN_IF_ERROR(require_txn_index(write, fs, text));
+    write->create = true; /* The earlier batches become a hole, which is damage. */
+    return env_fs_open(fs, write->path, flags | ENV_OPEN_CREATE, &write->file, text);
+}
+
 static enum err write_and_relink(struct segment_write *write, struct env_fs *fs,
                                  struct err_text *text)
 {
@@ -113,7 +139,12 @@ static enum err write_and_relink(struct segment_write *write, struct env_fs *fs,
         RETURN_IF_ERROR(env_fs_write(fs, write->file, iov, count, position, text));
     }
     /* Records in a removed file would be acknowledged, and would vanish with the process. */
-    return env_fs_relink(fs, write->file, &write->was_relinked, text);
+    if (env_fs_is_removed(fs, write->file)) {
+        RETURN_IF_ERROR(require_txn_index(write, fs, text));
+        RETURN_IF_ERROR(env_fs_relink(fs, write->file, text));
+        write->was_relinked = true;
+    }
+    return ERR_NONE;
 }
 
 static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
@@ -142,14 +173,9 @@ enum err segment_writes_run(const struct sync_part *part, struct env_fs *fs, str
             e = check_free_space(write, fs, part->round->task.path, text);
         }
         if (e == ERR_NONE && write->file == NULL) {
-            int flags = ENV_OPEN_WRITE | (write->create ? ENV_OPEN_CREATE : 0);
-            e = env_fs_open(fs, write->path, flags, &write->file, text);
-            if (e == ERR_NOT_FOUND) { /* The earlier batches become a hole, which is damage. */
-                write->create = true;
-                e = env_fs_open(fs, write->path, flags | ENV_OPEN_CREATE, &write->file, text);
-            }
+            e = open_segment(write, fs, text);
         }
-        if (e == ERR_NONE && write->log_path != NULL) {
+        if (e == ERR_NONE && write->writes_gap_index) {
             e = write_gap_index(write, fs, text);
         }
         if (e == ERR_NONE) {

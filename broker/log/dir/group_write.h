@@ -15,7 +15,7 @@ struct segment_write {
     struct list batches;     /* of struct pending_batch */
     struct env_file *file;
     char *path;     /* set if the job must open the file */
-    char *log_path; /* set if the job must write the gap index */
+    char *log_path; /* set with writes_gap_index or has_aborted_txns */
     int64_t base_offset;
     int64_t position;
     int64_t bytes;
@@ -23,6 +23,8 @@ struct segment_write {
     int64_t end_offset;
     bool was_relinked; /* The job has restored a file that another program removed. */
     bool has_gaps;
+    bool writes_gap_index;
+    bool has_aborted_txns; /* The segment needs a .txnindex. */
     bool create;
     bool succeeded;
     bool checks_space; /* The job first measures the next two fields. */

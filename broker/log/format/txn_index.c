@@ -159,3 +159,12 @@ enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t b
     RETURN_IF_ERROR(segment_remove_file(fs, log_path, base_offset, ".txnindex", text));
     return segment_remove_file(fs, log_path, base_offset, ".txnsum", text);
 }
+
+enum err txns_require_index(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                            struct err_text *text)
+{
+    LOCAL_FILE(file);
+    RETURN_IF_ERROR(segment_open_file(fs, log_path, base_offset, ".txnsum",
+                                      ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text));
+    return env_fs_sync_dir(fs, log_path, text);
+}

@@ -386,12 +386,16 @@ static enum err fs_modified(struct env_fs *fs, struct env_file *base, int64_t *w
     return ERR_NONE;
 }
 
-static enum err fs_relink(struct env_fs *fs, struct env_file *base, bool *was_removed,
-                          struct err_text *text)
+static bool fs_is_removed(struct env_fs *fs, struct env_file *base)
+{
+    return inode_of(fs, file_of(base))->is_removed;
+}
+
+static enum err fs_relink(struct env_fs *fs, struct env_file *base, struct err_text *text)
 {
     const struct sim_file *file = file_of(base);
     struct sim_inode *inode = inode_of(fs, file);
-    enum err e = inode->is_removed ? sim_sync_data(fs, base, text) : ERR_NONE;
+    enum err e = sim_sync_data(fs, base, text);
     if (!inode->is_removed || e != ERR_NONE) {
         return e;
     }
@@ -404,7 +408,6 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *base, bool *was_re
     sim_disk_move(disk_of(fs), NULL, NULL, dir, name, inode);
     sim_disk_sync_dir(disk_of(fs), dir);
     inode->is_removed = false;
-    *was_removed = true;
     return ERR_NONE;
 }
 
@@ -595,6 +598,7 @@ const struct env_fs_ops sim_fs_ops = {
     .truncate = fs_truncate,
     .size = fs_size,
     .modified = fs_modified,
+    .is_removed = fs_is_removed,
     .relink = fs_relink,
     .rename = fs_rename,
     .unlink = fs_unlink,

@@ -479,6 +479,63 @@ static void test_snapshot_from_before_compaction(void **state)
     fixture_free(fx);
 }
 
+/* Returns a log whose only segment has an aborted record below a snapshot, and loses its files. */
+static struct log_fixture *remove_active_segment(bool is_open, struct bytes *copy)
+{
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    append(fx, 10, -1, 1, FIRST_TIMESTAMP);
+    append(fx, 10, CONTROL_ABORT, 1, FIRST_TIMESTAMP);
+    assert_true(fixture_close(fx) && fixture_open(fx));
+    if (is_open) {
+        append(fx, 11, CONTROL_COMMIT, 1, FIRST_TIMESTAMP);
+        assert_true(fixture_wait_durable(fx));
+    }
+    assert_true(sim_disk_get(fx->node, PARTITION "00000000000000000000.log", copy));
+    for (size_t i = 0; i < segment_file_kind_count; i++) {
+        AUTO_FREE char *path = segment_path(ROOT "topic-3", 0, segment_file_kinds[i].suffix);
+        sim_disk_remove(fx->node, path);
+    }
+    return fx;
+}
+
+static void on_repaired(void *ctx, UNUSED enum err error, UNUSED const struct err_text *text)
+{
+    ((struct log_fixture *)ctx)->completed = true;
+}
+
+/* An append creates the segment again, and the broker crashes at any point (seed 69101325). */
+static void test_restored_segment_keeps_aborted_transactions(void **state)
+{
+    (void)state;
+    for (int is_open = 0; is_open < 2; is_open++) {
+        bool finished = false;
+        for (uint64_t op = 1; !finished; op++) {
+            LOCAL_BYTES(copy);
+            struct log_fixture *fx = remove_active_segment(is_open, &copy);
+            fixture_crash_at(fx, op, SIM_POWER);
+            append(fx, 12, CONTROL_COMMIT, 1, FIRST_TIMESTAMP);
+            finished = fixture_wait_durable(fx);
+            fixture_crash_at(fx, 0, SIM_POWER);
+            if (finished) {
+                fixture_crash(fx, SIM_POWER);
+            }
+            fixture_restart(fx);
+            assert_true(fixture_open(fx));
+            if (log_damage_count(fx->log) > 0) {
+                fx->completed = false;
+                log_repair(fx->log, 0, copy.data, copy.size, on_repaired, fx);
+                assert_true(fixture_wait(fx) && fixture_run(fx, 1000));
+            }
+            struct aborted_query query = {.producer_id = 10};
+            log_each_aborted_txn(fx->log, 0, 1, on_aborted, &query);
+            assert_true(query.aborted);
+            fixture_free(fx);
+        }
+    }
+}
+
 /* The active segment's indexes are trusted once they are in memory. The second entry's position
  * moves to the next batch, so the file is still ascending. */
 static void test_active_index_is_checked_on_load(void **state)
@@ -508,6 +565,7 @@ int main(void)
         cmocka_unit_test(test_scan_finds_deleted_transaction_index),
         cmocka_unit_test(test_checkpoint_replaced_by_kafka),
         cmocka_unit_test(test_snapshot_from_before_compaction),
+        cmocka_unit_test(test_restored_segment_keeps_aborted_transactions),
         cmocka_unit_test(test_file_and_copy_damaged),
         cmocka_unit_test(test_indexes_of_older_kafka_are_valid),
         cmocka_unit_test(test_active_index_is_checked_on_load),
