@@ -39,8 +39,8 @@ def test_fuzzer(name):
     options = ['-entropic=0', '-use_counters=0'] if name in LARGE_FUZZERS else []
     before = os.times()
     with open(log, 'w') as output:
-        run(built('tests/fuzz/' + name), '-max_total_time=%d' % FUZZ_SECONDS, '-print_final_stats=1', '-rss_limit_mb=1024', *options,
-            '-artifact_prefix=%s/%s-' % (found, name), corpus, *ROOT.glob('tests/fuzz/corpus/' + name), stdout=output, stderr=output)
+        run(built('tests/fuzz/' + name), '-max_total_time=%d' % FUZZ_SECONDS, '-print_final_stats=1', '-rss_limit_mb=1024', '-timeout=60',
+            *options, '-artifact_prefix=%s/%s-' % (found, name), corpus, *ROOT.glob('tests/fuzz/corpus/' + name), stdout=output, stderr=output)
     after = os.times()
     cpu_seconds = after.children_user + after.children_system - before.children_user - before.children_system
     replayed, executed = map(int, re.findall(rb'^#(\d+)\t(?:INITED|DONE)', log.read_bytes(), re.MULTILINE))

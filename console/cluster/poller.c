@@ -649,7 +649,8 @@ static void on_response(void *ctx, const struct client_result *received)
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
         apply_response(c, result->response);
-    } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
+    } else if (is_awaited && p->stage == STAGE_CLUSTER && c->api->key == WIRE_METADATA &&
+               result->error == ERR_UNSUPPORTED &&
                admin_client_uses_controllers(p->client, &active)) {
         /* Metadata is unsupported because the bootstrap address is a controller, so send
          * DescribeCluster instead. */
