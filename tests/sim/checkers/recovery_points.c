@@ -574,6 +574,9 @@ static int64_t history_end_ms(const struct simulation *run,
                    ? deleted.deleted_ms + history_ms
                    : -1;
     }
+    if (stored->unread_since_ms > 0 && stored->unread_records == UNREAD_LOST) {
+        return INT64_MAX; /* Only a purge removes records that the log has lost. */
+    }
     int64_t end_ms = stored->unread_since_ms > 0 ? stored->unread_since_ms + history_ms : -1;
     int64_t replaced_ms = 0; /* Points expire in their order. */
     FOR_EACH_ITEM(point, stored->points) {
