@@ -4,7 +4,8 @@
  * moves the topic to RESTORE_OFFSETS, and the leader of partition 0 then reports RESTORE_DONE. That
  * needs only the ISR, so the row also records when the other replicas have finished their copies.
  *
- * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
+ * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused.
+ * The topic waits for a partition that is loaded again after an unclean election. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/topic_purges.h"
@@ -190,6 +191,17 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     return KAFKA_NONE;
 }
 
+/* An unclean election may have undone a partition, so its new leader has to report it again. */
+static bool is_partition_restored(const struct image *image, const struct uuid *id, int32_t index,
+                                  struct arena *arena)
+{
+    const struct image_partition *partition = image_partition_of(image, id, index);
+    restored_partition row = restores_get_partition(image, id, index, arena);
+    bool is_outdated = partition->recovery == IMAGE_RECOVERING && row.leader_epoch != 0 &&
+                       row.leader_epoch != partition->leader_epoch;
+    return row.is_done && !is_outdated;
+}
+
 /* `reported` is NULL unless the sender is restoring the committed offsets. */
 static enum kafka_error record_progress(struct restore_update *update,
                                         const restored_topic *reported)
@@ -213,16 +225,17 @@ static enum kafka_error record_progress(struct restore_update *update,
         return KAFKA_FENCED_LEADER_EPOCH;
     }
     stored_table_put(update->records, image, STORED_RESTORED_PARTITIONS, key.text, part);
-    bool is_last = row->state == RESTORE_RECORDS && part->is_done;
-    for (int32_t i = 1; is_last && i < row->partition_count; i++) {
+    bool has_records = row->state != RESTORE_DONE && part->is_done;
+    for (int32_t i = 1; has_records && i < row->partition_count; i++) {
         int32_t next = (request->partition + i) % row->partition_count;
-        is_last = restores_get_partition(image, id, next, arena).is_done;
+        has_records = is_partition_restored(image, id, next, arena);
     }
-    if (is_last) {
+    if (row->state == RESTORE_RECORDS && has_records) {
         row->state = row->skip_groups ? RESTORE_DONE : RESTORE_OFFSETS;
         put_restore(update->records, image, row);
     } else if (row->state == RESTORE_OFFSETS && reported != NULL) {
-        row->state = reported->state == RESTORE_DONE ? RESTORE_DONE : RESTORE_OFFSETS;
+        row->state =
+            reported->state == RESTORE_DONE && has_records ? RESTORE_DONE : RESTORE_OFFSETS;
         row->offset_count = reported->offset_count;
         row->clamped_offset_count = reported->clamped_offset_count;
         row->kept_offset_count = reported->kept_offset_count;

@@ -16,6 +16,7 @@
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/restore_topic.h"
@@ -473,6 +474,15 @@ static void either_side_of_a_damaged_batch_can_be_downloaded(void **state)
     assert_int_equal(read_from("u", 2 * SEGMENT), 2 * SEGMENT);
 }
 
+static int16_t send_update(const struct update_restore_request *report)
+{
+    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
+    const struct update_restore_response *response =
+        raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, report, &f.arena);
+    raw_conn_free(conn);
+    return response->error_code;
+}
+
 static int16_t send_report(const topic_status *topic, int32_t epoch, restored_partition row)
 {
     struct update_restore_request report = {
@@ -481,11 +491,7 @@ static int16_t send_report(const topic_status *topic, int32_t epoch, restored_pa
         .leader_epoch = epoch,
         .partition_row = wire_str(
             stored_row_encode(STORED_RESTORED_PARTITIONS, "", &row, STORED_FORMAT_0_10, &f.arena))};
-    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
-    const struct update_restore_response *response =
-        raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, &report, &f.arena);
-    raw_conn_free(conn);
-    return response->error_code;
+    return send_update(&report);
 }
 
 static void a_replaced_leader_cannot_report(void **state)
@@ -718,6 +724,71 @@ static void a_delayed_report_does_not_rewind_a_group(void **state)
     }
     await_done(id);
     assert_int_equal(stable_offset(&f), 7);
+}
+
+static void set_partition_count(int32_t count)
+{
+    struct create_partitions_request *body = request_new(WIRE_CREATE_PARTITIONS, &f.arena);
+    *ITEMS_NEW(&f.arena, body->topics, 1) =
+        (__typeof__(*body->topics.items)){wire_str("t"), count, .assignments.count = -1};
+    body->timeout_ms = 10000;
+    call(1, WIRE_CREATE_PARTITIONS, 3, body);
+}
+
+static void elect_emptied_second_partition(void)
+{
+    brokers_stop(f.cluster, 1);
+    sim_disk_remove(brokers_get(f.cluster, 1)->node, "/data/a/t-1");
+    sim_disk_remove(brokers_get(f.cluster, 1)->node, "/data/b/t-1");
+    brokers_start(f.cluster, 1);
+    brokers_run(f.cluster, 5000);
+    struct elect_leaders_request *body = request_new(WIRE_ELECT_LEADERS, &f.arena);
+    body->election_type = 1;
+    body->topic_partitions.count = -1;
+    call(1, WIRE_ELECT_LEADERS, 2, body);
+}
+
+static void report_restored_offsets(struct uuid id)
+{
+    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
+    restored_topic *topic = restores_get_topic(image, &id, &f.arena);
+    restored_partition first = restores_get_partition(image, &id, 0, &f.arena);
+    assert_true(first.is_done && image_partition_of(image, &id, 1)->recovery == IMAGE_RECOVERING);
+    topic->state = RESTORE_DONE;
+    struct update_restore_request report = {
+        .topic_id = id,
+        .leader_epoch = image_partition_of(image, &id, 0)->leader_epoch,
+        .topic_row = wire_str(restores_format_topic(image, *topic, &f.arena)),
+        .partition_row = wire_str(restores_format_partition(image, first, &f.arena))};
+    assert_int_equal(send_update(&report), KAFKA_NONE);
+}
+
+/* In seed 69102763, a restore was reported as done while a leader could not load its log. */
+static void a_restore_waits_for_a_partition_that_an_election_has_undone(void **state)
+{
+    (void)state;
+    set_partition_count(2);
+    brokers_run(f.cluster, 1000);
+    for (int i = 0; i < END; i++) {
+        struct produce_request *body = new_produce_request(&f.arena, -1, 100);
+        body->topic_data.items->partition_data.items->index = 1;
+        assert_int_equal(produce_error(call(1, WIRE_PRODUCE, 9, body)), KAFKA_NONE);
+    }
+    commit_and_save("g", 0);
+    replace_cluster(ONE_BROKER);
+    request_download();
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    fail_gets("/cluster/");
+    assert_int_equal(status_after(5000, id)->state, RESTORE_OFFSETS);
+    fail_gets("old/");
+    elect_emptied_second_partition();
+    for (int has_reported = 0; has_reported < 2; has_reported++) {
+        assert_int_equal(status_after(600, id)->partitions.items[1].is_done, !has_reported);
+        report_restored_offsets(id);
+        assert_int_equal(status_after(5000, id)->state, RESTORE_OFFSETS);
+    }
+    tiered_set_outage(f.cluster, false);
+    assert_true(await_done(id)->partitions.items[1].is_done);
 }
 
 static void a_group_resumes_at_the_last_offset_from_before_the_cut(void **state)
@@ -1299,11 +1370,7 @@ static void the_source_of_a_borrower_is_known_after_its_hold(void **state)
 static void many_partitions_keep_the_download_slots_busy(void **state)
 {
     (void)state;
-    struct create_partitions_request *body = request_new(WIRE_CREATE_PARTITIONS, &f.arena);
-    *ITEMS_NEW(&f.arena, body->topics, 1) =
-        (__typeof__(*body->topics.items)){wire_str("t"), 300, .assignments.count = -1};
-    body->timeout_ms = 10000;
-    call(1, WIRE_CREATE_PARTITIONS, 3, body);
+    set_partition_count(300);
     replace_cluster(ONE_BROKER);
     request_download();
     const topic_status *status = status_after(8000, send_restore(KAFKA_NONE)->topic_id);
@@ -1410,6 +1477,7 @@ int main(void)
         RESTORE_TEST(a_transaction_without_its_first_record_keeps_its_outcome),
         RESTORE_TEST(a_download_obeys_the_fetch_quota),
         RESTORE_TEST(a_delayed_report_does_not_rewind_a_group),
+        RESTORE_TEST(a_restore_waits_for_a_partition_that_an_election_has_undone),
         RESTORE_TEST(a_group_resumes_at_the_last_offset_from_before_the_cut),
         RESTORE_TEST(a_group_that_began_after_the_cut_starts_at_the_first_record),
         RESTORE_TEST(only_changes_add_checkpoints_and_at_a_limited_rate),

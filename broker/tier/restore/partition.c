@@ -132,6 +132,9 @@ static bool report_progress(struct partition_restore *r)
         stored->state == RESTORE_OFFSETS &&
         (r->topic.state == RESTORE_DONE || !wire_str_equal(error, stored->error_message));
     r->status.error_message = r->topic.error_message = error;
+    if (restores_is_pending(image, &target->topic_id)) {
+        r->status.leader_epoch = target->leader_epoch;
+    }
     const char *row = restores_format_partition(image, r->status, arena);
     restored_partition old =
         restores_get_partition(image, &target->topic_id, target->partition, arena);

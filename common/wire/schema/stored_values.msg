@@ -124,6 +124,7 @@ data stored_restore_progress versions 0 flexible 0- key 20015
     epochs []epoch 0-
       leader_epoch int32 0-
       offset int64 0-
+  leader_epoch int32 0- tag 10051 0-  # Of the last report before RESTORE_DONE, or 0 if unknown.
 
 data stored_adopted_transaction versions 0 flexible 0- key 20025
   partition int32 0-
