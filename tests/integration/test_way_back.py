@@ -1,6 +1,8 @@
 """Until its stored tables are converted, an upgraded cluster creates no topic that release 0.10.0 cannot serve."""
+import re
 import tempfile
 import unittest
+from pathlib import Path
 
 import pytest
 
@@ -18,6 +20,11 @@ class WayBack(unittest.TestCase):
         node.software, node.settings = software, [*self.settings, *settings]
         node.start()
 
+    def has_versioned_progress(self):
+        """Returns whether the metadata log has a restored partition's row in the format that release 0.10.0 cannot read."""
+        segments = Path(self.cluster.broker(1).data, '__cluster_metadata-0').glob('*.log')
+        return any(re.search(rb'-1011.[\w-]{22}:0.{1,2}@v0:', path.read_bytes(), re.DOTALL) for path in segments)
+
     def test_new_operations_wait_for_the_conversion(self):
         older, store = older_release(), self.enterContext(tempfile.TemporaryDirectory())
         cluster = self.cluster = BackupCluster(self, 1, {'rsm.config.storage.root': store}, '', software=older)
@@ -33,6 +40,7 @@ class WayBack(unittest.TestCase):
         for operation in NEW_OPERATIONS:
             self.assertIn('set it to 0', cluster.run(operation, status=1))
         cluster.run('backup restore tiered --as without-groups --borrow --no-groups')
+        self.assertFalse(self.has_versioned_progress())
         self.switch_to(older)
         self.assertEqual(len(cluster.read('without-groups')), 10)
 
@@ -42,3 +50,4 @@ class WayBack(unittest.TestCase):
         for operation in NEW_OPERATIONS:
             cluster.run(operation)
         self.assertEqual([len(cluster.read(topic)) for topic in ('renamed', 'with-groups')], [10, 10])
+        self.assertTrue(self.has_versioned_progress())

@@ -8,6 +8,7 @@
  * until the metadata shows it. */
 #include "broker/config/memory_plan.h"
 #include "broker/log/log.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
 #include "common/wire/messages/update_restore.h"
@@ -132,7 +133,10 @@ static bool report_progress(struct partition_restore *r)
         stored->state == RESTORE_OFFSETS &&
         (r->topic.state == RESTORE_DONE || !wire_str_equal(error, stored->error_message));
     r->status.error_message = r->topic.error_message = error;
-    if (restores_is_pending(image, &target->topic_id)) {
+    /* Release 0.10.0 cannot read this field, nor any restore that has a checkpoint. */
+    bool keeps_old_format =
+        stored_table_format(image) == STORED_FORMAT_0_10 && r->topic.checkpoint_id == 0;
+    if (restores_is_pending(image, &target->topic_id) && !keeps_old_format) {
         r->status.leader_epoch = target->leader_epoch;
     }
     const char *row = restores_format_partition(image, r->status, arena);
