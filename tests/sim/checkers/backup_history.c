@@ -92,9 +92,11 @@ static void note_record(const struct scan *scan, const struct batch *batch,
         memmove(known + 1, known, (partition->count - 1 - at) * sizeof *known);
     }
     bool is_marker = (batch->attributes & BATCH_CONTROL) != 0;
+    /* The CRC does not cover the epoch in the file, so it may have a flipped bit. */
+    int32_t cached_epoch = scan->is_unclean ? -1 : log_epoch_at(scan->log, record->offset);
     *known = (struct known_record){
         .offset = record->offset,
-        .epoch = batch->partition_leader_epoch,
+        .epoch = cached_epoch >= 0 ? cached_epoch : batch->partition_leader_epoch,
         .previous_epoch = record->offset > log_start(scan->log)
                               ? log_epoch_at(scan->log, record->offset - 1)
                               : -1,
