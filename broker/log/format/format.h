@@ -202,7 +202,7 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
 /* Like txns_write, but removes both files if `content` is empty. The caller syncs the directory. */
 enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t base_offset,
                               const struct bytes *content, struct err_text *text);
-/* Durably creates an empty .txnsum if the segment has none. Until the next txns_write, txns_read
+/* Durably creates an empty .txnsum if the segment has none. If the .txnindex is missing, txns_read
  * then returns ERR_CORRUPT, which makes recovery scan the segment. */
 enum err txns_require_index(struct env_fs *fs, const char *log_path, int64_t base_offset,
                             struct err_text *text);
