@@ -191,14 +191,15 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     return KAFKA_NONE;
 }
 
-/* An unclean election may have undone a partition, so its new leader has to report it again. */
+/* An unclean election can undo a partition, so its next leader has to report it again. */
 static bool is_partition_restored(const struct image *image, const struct uuid *id, int32_t index,
                                   struct arena *arena)
 {
     const struct image_partition *partition = image_partition_of(image, id, index);
     restored_partition row = restores_get_partition(image, id, index, arena);
-    bool is_outdated = partition->recovery == IMAGE_RECOVERING && row.leader_epoch != 0 &&
-                       row.leader_epoch != partition->leader_epoch;
+    bool may_lack_records = partition->leader < 0 || partition->recovery == IMAGE_RECOVERING;
+    bool is_outdated =
+        may_lack_records && row.leader_epoch != 0 && row.leader_epoch != partition->leader_epoch;
     return row.is_done && !is_outdated;
 }
 

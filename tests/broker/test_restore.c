@@ -735,13 +735,17 @@ static void set_partition_count(int32_t count)
     call(1, WIRE_CREATE_PARTITIONS, 3, body);
 }
 
-static void elect_emptied_second_partition(void)
+static void remove_second_partition(void)
 {
     brokers_stop(f.cluster, 1);
     sim_disk_remove(brokers_get(f.cluster, 1)->node, "/data/a/t-1");
     sim_disk_remove(brokers_get(f.cluster, 1)->node, "/data/b/t-1");
     brokers_start(f.cluster, 1);
     brokers_run(f.cluster, 5000);
+}
+
+static void elect_unclean_leaders(void)
+{
     struct elect_leaders_request *body = request_new(WIRE_ELECT_LEADERS, &f.arena);
     body->election_type = 1;
     body->topic_partitions.count = -1;
@@ -753,7 +757,7 @@ static void report_restored_offsets(struct uuid id)
     const struct image *image = brokers_get(f.cluster, 1)->broker->image;
     restored_topic *topic = restores_get_topic(image, &id, &f.arena);
     restored_partition first = restores_get_partition(image, &id, 0, &f.arena);
-    assert_true(first.is_done && image_partition_of(image, &id, 1)->recovery == IMAGE_RECOVERING);
+    assert_true(first.is_done);
     topic->state = RESTORE_DONE;
     struct update_restore_request report = {
         .topic_id = id,
@@ -781,7 +785,10 @@ static void a_restore_waits_for_a_partition_that_an_election_has_undone(void **s
     fail_gets("/cluster/");
     assert_int_equal(status_after(5000, id)->state, RESTORE_OFFSETS);
     fail_gets("old/");
-    elect_emptied_second_partition();
+    remove_second_partition();
+    report_restored_offsets(id);
+    assert_int_equal(status_after(600, id)->state, RESTORE_OFFSETS);
+    elect_unclean_leaders();
     for (int has_reported = 0; has_reported < 2; has_reported++) {
         assert_int_equal(status_after(600, id)->partitions.items[1].is_done, !has_reported);
         report_restored_offsets(id);

@@ -78,13 +78,14 @@ static void send_group(struct partition_restore *r)
     r->pending_count++;
 }
 
+/* An earlier leader may have reported the same text while the topic waited for a partition. */
 static void add_omission(struct partition_restore *r, struct wire_str text)
 {
     const char *old = wire_str_dup(&r->attempt.arena, r->status.omission);
-    if (text.size > 0) {
-        r->status.omission =
-            wire_str(arena_printf(&r->arena, "%s%s%.*s", old, old[0] != 0 ? "; " : "",
-                                  MIN(text.size, OMISSION_MAX_BYTES), text.data));
+    text.size = MIN(text.size, OMISSION_MAX_BYTES);
+    if (text.size > 0 && strstr(old, wire_str_dup(&r->attempt.arena, text)) == NULL) {
+        r->status.omission = wire_str(arena_printf(&r->arena, "%s%s%.*s", old,
+                                                   old[0] != 0 ? "; " : "", text.size, text.data));
     }
 }
 
