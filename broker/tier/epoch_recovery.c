@@ -78,7 +78,7 @@ void tier_recover_epochs(struct tiered_partition *partition)
         int32_t epoch = segment != NULL ? epoch_at(segment, first.start_offset - 1) : -1;
         int64_t start_offset = start_of_epoch(partition->remote, epoch);
         if (epoch < 0 || start_offset >= first.start_offset ||
-            !log_prepend_epoch(log, epoch, start_offset)) {
+            !log_insert_epoch(log, epoch, start_offset)) {
             return;
         }
         tier_log_line(partition, i == 0 ? LOGGER_WARN : LOGGER_DEBUG,

@@ -37,7 +37,7 @@ bool log_disk_is_full(const struct log *log)
     return log_dir_full(log->dir);
 }
 
-bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
+bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
     if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return false;

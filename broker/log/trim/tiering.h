@@ -16,7 +16,7 @@ struct log;
 const struct epochs *log_leader_epochs(const struct log *log);
 /* Supplies the unknown epoch of the offsets from `start_offset` up to the first known epoch, which
  * must not be lower. Returns false, and changes nothing, during a truncation or after a failure. */
-bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset);
+bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset);
 
 struct log_segment_info {
     int64_t base_offset;

@@ -539,7 +539,7 @@ static void test_lost_epochs_can_be_supplied(void **state)
     assert_true(fixture_open(fx));
     assert_starts(fx, 0, base_of(2));
     assert_int_equal(log_epoch_at(fx->log, base_of(2) - 1), -1);
-    assert_true(log_prepend_epoch(fx->log, 2, base_of(1)) && log_prepend_epoch(fx->log, 1, 0));
+    assert_true(log_insert_epoch(fx->log, 2, base_of(1)) && log_insert_epoch(fx->log, 1, 0));
     reopen(fx);
     assert_history(fx);
     fixture_free(fx);
