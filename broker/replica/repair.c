@@ -515,7 +515,11 @@ static enum err read_remote_batches(struct repair *repair, struct remote_read *r
         remote_log_find(range.log, range.lineage, read->offset, &range.end_offset);
     if (segment == NULL) {
         err_set(text, "no segment has the offset");
-        return remote_log_is_loaded(range.log) ? ERR_OUT_OF_RANGE : ERR_BUSY;
+        /* After an epoch has been recovered, the next poll finds its segment. */
+        bool is_absent = remote_log_is_loaded(range.log) &&
+                         tiered_partition_recover_epoch(replica->backup, read->offset,
+                                                        !repair->unanswered) == ERR_NOT_FOUND;
+        return is_absent ? ERR_OUT_OF_RANGE : ERR_BUSY;
     }
     *may_mix = prepare_to_mix(repair, segment);
     read->limit_offset = range.end_offset;

@@ -4,6 +4,7 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 
@@ -307,6 +308,151 @@ static void damaged_batch_is_repaired_from_remote_storage(void **state)
     three_brokers_free(c.t);
 }
 
+static void zero_segment(const struct cluster *c, int32_t id, int64_t base_offset)
+{
+    struct sim_node *node = brokers_get(c->t, id)->node;
+    struct bytes data = {0};
+    assert_true(sim_disk_get(node, path_of(c, id, base_offset, ".log"), &data));
+    memset(data.data, 0, data.size);
+    sim_disk_put(node, path_of(c, id, base_offset, ".log"), data.data, data.size);
+    bytes_free(&data);
+}
+
+/* Returns one broker whose first segment is only remote. Its other segments stay local. */
+static struct cluster start_with_one_remote_segment(void)
+{
+    struct cluster c = {tiered_brokers_new(8, ONE_BROKER, NULL), 1, 1};
+    (void)tiered_create_topic(c.t, TOPIC);
+    brokers_produce(c.t, TOPIC, TIERED_SEGMENT_RECORDS + 1);
+    tiered_await_local_start(c.t, 1, TOPIC, TIERED_SEGMENT_RECORDS);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.bytes", "-2");
+    brokers_run(c.t, 1000);
+    return c;
+}
+
+/* Bit i of `damaged` selects the ith closed local segment. */
+static void expect_repair_without_epochs(unsigned damaged, int records_per_epoch)
+{
+    struct cluster c = start_with_one_remote_segment();
+    int32_t epochs[RECORDS];
+    for (int offset = TIERED_SEGMENT_RECORDS + 1; offset < RECORDS; offset++) {
+        if (offset % records_per_epoch == 0) {
+            brokers_stop(c.t, 1);
+            brokers_start(c.t, 1);
+            brokers_run(c.t, 2000);
+        }
+        brokers_produce(c.t, TOPIC, 1);
+    }
+    await_copies(&c, 4);
+    for (int offset = 0; offset < RECORDS; offset++) {
+        epochs[offset] = log_epoch_at(log_of(&c, 1), offset);
+    }
+    brokers_stop(c.t, 1);
+    remove_leader_epochs(&c, 1);
+    for (int64_t i = 0; i < 3; i++) {
+        if (damaged & (1U << i)) {
+            zero_segment(&c, 1, (i + 1) * TIERED_SEGMENT_RECORDS);
+        }
+    }
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 10000);
+    assert_int_equal(log_damage_count(log_of(&c, 1)), 0);
+    for (int offset = 0; offset < RECORDS; offset++) {
+        assert_int_equal(log_epoch_at(log_of(&c, 1), offset), epochs[offset]);
+    }
+    assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+/* Seed 69100067. */
+static void damage_that_hides_lost_epochs_is_repaired(void **state)
+{
+    (void)state;
+    for (unsigned damaged = 1; damaged < 8; damaged++) {
+        expect_repair_without_epochs(damaged, RECORDS);
+        expect_repair_without_epochs(damaged, TIERED_SEGMENT_RECORDS);
+        expect_repair_without_epochs(damaged, 3);
+    }
+}
+
+static void lost_epochs_are_recovered_below_irreparable_damage(void **state)
+{
+    (void)state;
+    struct cluster c = start_with_one_remote_segment();
+    int32_t epoch = log_epoch_at(log_of(&c, 1), 0);
+    tiered_set_outage(c.t, true);
+    brokers_produce(c.t, TOPIC, TIERED_SEGMENT_RECORDS);
+    brokers_stop(c.t, 1);
+    tiered_set_outage(c.t, false);
+    remove_leader_epochs(&c, 1);
+    zero_segment(&c, 1, TIERED_SEGMENT_RECORDS);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 10000);
+    assert_int_equal(log_damage_count(log_of(&c, 1)), 1);
+    assert_int_equal(log_start(log_of(&c, 1)), 0);
+    assert_int_equal(log_epoch_at(log_of(&c, 1), 0), epoch);
+    three_brokers_free(c.t);
+}
+
+static void on_written(struct remote_request *request UNUSED, enum err error,
+                       const char *why UNUSED)
+{
+    assert_int_equal(error, ERR_NONE);
+}
+
+/* The second segment is damaged before its upload. The store lists the given offsets in an epoch
+ * that an unclean election has discarded. */
+static void expect_diverged_epoch_is_ignored(int64_t first_offset, int64_t last_offset,
+                                             bool loses_epochs)
+{
+    struct cluster c = {tiered_brokers_new(8, ONE_BROKER, NULL), 1, 1};
+    (void)tiered_create_topic(c.t, TOPIC);
+    tiered_set_outage(c.t, true);
+    brokers_produce(c.t, TOPIC, 2 * TIERED_SEGMENT_RECORDS);
+    brokers_stop(c.t, 1);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 15000);
+    brokers_produce(c.t, TOPIC, 1);
+    int32_t epoch = log_epoch_at(log_of(&c, 1), 0);
+    assert_true(epoch + 1 < log_epoch_at(log_of(&c, 1), log_end(log_of(&c, 1)) - 1));
+    struct remote_log *remote = brokers_replica(c.t, 1, TOPIC)->tiered->remote;
+    struct remote_request request = {.done = on_written};
+    struct remote_segment diverged = {.id = {{1}},
+                                      .start_offset = first_offset,
+                                      .end_offset = last_offset,
+                                      .max_timestamp_ms = INT64_MAX,
+                                      .epochs = &(struct epoch_entry){epoch + 1, first_offset},
+                                      .epoch_count = 1,
+                                      .size_bytes = 1000,
+                                      .custom_metadata.size = -1};
+    remote_log_write(remote, &diverged, REMOTE_COPY_STARTED, &request);
+    brokers_run(c.t, 500);
+    remote_log_write(remote, &diverged, REMOTE_COPY_FINISHED, &request);
+    brokers_run(c.t, 500);
+    brokers_stop(c.t, 1);
+    if (loses_epochs) {
+        remove_leader_epochs(&c, 1);
+    }
+    zero_segment(&c, 1, TIERED_SEGMENT_RECORDS);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 2000);
+    log_check_segment(log_of(&c, 1), TIERED_SEGMENT_RECORDS);
+    brokers_run(c.t, 20000);
+    assert_int_equal(log_epoch_at(log_of(&c, 1), TIERED_SEGMENT_RECORDS), epoch);
+    assert_int_equal(log_damage_count(log_of(&c, 1)), 1);
+    assert_int_equal(log_damage_at(log_of(&c, 1), 0)->state, LOG_DAMAGE_NO_COPY);
+    three_brokers_free(c.t);
+}
+
+static void damage_gets_no_epoch_of_another_lineage(void **state)
+{
+    (void)state;
+    enum { FIRST = TIERED_SEGMENT_RECORDS, LAST = 2 * TIERED_SEGMENT_RECORDS - 1 };
+    expect_diverged_epoch_is_ignored(FIRST, LAST, false);
+    expect_diverged_epoch_is_ignored(FIRST - 1, LAST, true);
+    expect_diverged_epoch_is_ignored(FIRST, LAST + 1, true);
+}
+
 static void moved_log_keeps_its_remote_records(void **state)
 {
     (void)state;
@@ -381,6 +527,9 @@ int main(void)
         cmocka_unit_test(follower_avoids_a_damaged_segment),
         cmocka_unit_test(followers_recover_from_an_unclean_election),
         cmocka_unit_test(lost_leader_epochs_are_recovered),
+        cmocka_unit_test(damage_that_hides_lost_epochs_is_repaired),
+        cmocka_unit_test(lost_epochs_are_recovered_below_irreparable_damage),
+        cmocka_unit_test(damage_gets_no_epoch_of_another_lineage),
         cmocka_unit_test(leader_without_epochs_or_local_records_loses_nothing),
         cmocka_unit_test(remote_records_outlast_lost_epochs_and_damaged_metadata),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
