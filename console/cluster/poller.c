@@ -620,6 +620,15 @@ static void note_reachability(const struct call *c, const struct client_result *
                        clock_ms());
 }
 
+/* Returns true if Metadata is unsupported because the bootstrap address is a controller. */
+static bool needs_describe_cluster(const struct call *c, const struct client_result *result)
+{
+    int32_t active;
+    return c->poll->stage == STAGE_CLUSTER && c->api->key == WIRE_METADATA &&
+           result->error == ERR_UNSUPPORTED &&
+           admin_client_uses_controllers(c->poll->client, &active);
+}
+
 static void transmit_call(struct call *c);
 
 static void on_response(void *ctx, const struct client_result *received)
@@ -634,7 +643,6 @@ static void on_response(void *ctx, const struct client_result *received)
     struct poll *p = c->poll;
     bool is_awaited = c->awaited && poll_call_is_current(c);
     bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
-    int32_t active;
     note_reachability(c, result);
     /* A request that never reached a broker, or a malformed response, is no sign of a lost quorum.
      */
@@ -649,11 +657,7 @@ static void on_response(void *ctx, const struct client_result *received)
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
         apply_response(c, result->response);
-    } else if (is_awaited && p->stage == STAGE_CLUSTER && c->api->key == WIRE_METADATA &&
-               result->error == ERR_UNSUPPORTED &&
-               admin_client_uses_controllers(p->client, &active)) {
-        /* Metadata is unsupported because the bootstrap address is a controller, so send
-         * DescribeCluster instead. */
+    } else if (is_awaited && needs_describe_cluster(c, result)) {
         poll_request_controllers(p);
     } else if (result->error == ERR_UNSUPPORTED &&
                (c->part == MODEL_QUORUM || c->part == MODEL_REASSIGNMENTS)) {
