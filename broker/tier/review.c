@@ -218,8 +218,7 @@ static void review_replica(struct tiered_partition *partition)
         (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
         start_sync(partition, state.leader_epoch);
     }
-    if (partition->is_synced && is_tiered) {
-        tier_recover_epochs(partition);
+    if (partition->is_synced && is_tiered && tier_recover_epochs(partition)) {
         start_recovery_review(partition);
     }
     struct tier_view view = tiered_partition_view(partition);

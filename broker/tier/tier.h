@@ -121,8 +121,8 @@ void tiered_partition_serve_leader(struct tiered_partition *partition);
 void tiered_partition_skip_deleted(struct tiered_partition *partition);
 /* Gives the log the leader epoch that a remote segment has at the damaged `offset`, if the log's
  * epochs were rebuilt without it. Only the epoch of the next intact batch is certain; a lower one
- * needs `may_guess`. Errors: ERR_NOT_FOUND if no epoch fits, or ERR_BUSY if the call must be
- * repeated. */
+ * needs `may_guess`. Errors: ERR_NOT_FOUND if no epoch fits, or ERR_BUSY until the metadata is
+ * synced and during a truncation. */
 enum err tiered_partition_recover_epoch(struct tiered_partition *partition, int64_t offset,
                                         bool may_guess);
 

@@ -458,8 +458,9 @@ void verification_free(struct tiered_partition *partition);
  * there is none. */
 const struct remote_segment *tier_guess_segment(const struct remote_log *remote, int64_t offset,
                                                 int32_t max_epoch);
-/* Gives the replica's log the leader epochs of its remote records, if it lacks them. */
-void tier_recover_epochs(struct tiered_partition *partition);
+/* Gives the replica's log the leader epochs of its remote records, if it lacks them. Returns false
+ * if a later review has to continue. */
+bool tier_recover_epochs(struct tiered_partition *partition);
 
 /* start_recovery.c */
 /* Starts restoring the first segments or the first producer snapshot of a synced replica, if they

@@ -394,6 +394,27 @@ static void lost_epochs_are_recovered_below_irreparable_damage(void **state)
     three_brokers_free(c.t);
 }
 
+static void deleted_damage_gets_no_epoch(void **state)
+{
+    (void)state;
+    struct cluster c = start_with_one_remote_segment();
+    brokers_produce(c.t, TOPIC, TIERED_SEGMENT_RECORDS);
+    await_copies(&c, 2);
+    brokers_stop(c.t, 1);
+    zero_segment(&c, 1, TIERED_SEGMENT_RECORDS);
+    tiered_set_outage(c.t, true);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 2000);
+    log_check_segment(log_of(&c, 1), TIERED_SEGMENT_RECORDS);
+    brokers_run(c.t, 1000);
+    assert_int_equal(log_damage_count(log_of(&c, 1)), 1);
+    struct tiered_partition *partition = brokers_replica(c.t, 1, TOPIC)->tiered;
+    partition->ops->advance_start(partition->replica, TIERED_SEGMENT_RECORDS + 2);
+    assert_int_equal(tiered_partition_recover_epoch(partition, TIERED_SEGMENT_RECORDS, true),
+                     ERR_NOT_FOUND);
+    three_brokers_free(c.t);
+}
+
 static void on_written(struct remote_request *request UNUSED, enum err error,
                        const char *why UNUSED)
 {
@@ -529,6 +550,7 @@ int main(void)
         cmocka_unit_test(lost_leader_epochs_are_recovered),
         cmocka_unit_test(damage_that_hides_lost_epochs_is_repaired),
         cmocka_unit_test(lost_epochs_are_recovered_below_irreparable_damage),
+        cmocka_unit_test(deleted_damage_gets_no_epoch),
         cmocka_unit_test(damage_gets_no_epoch_of_another_lineage),
         cmocka_unit_test(leader_without_epochs_or_local_records_loses_nothing),
         cmocka_unit_test(remote_records_outlast_lost_epochs_and_damaged_metadata),

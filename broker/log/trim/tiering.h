@@ -15,8 +15,8 @@ struct log;
  * without a usable leader-epoch-checkpoint: the epochs of the offsets below are then unknown. */
 const struct epochs *log_leader_epochs(const struct log *log);
 /* Supplies the unknown epoch of the offsets from `start_offset` up to the next known epoch, which
- * must not be lower. It must exceed the epoch that the log has for `start_offset`. Returns false,
- * and changes nothing, during a truncation or after a failure. */
+ * must not be lower. `start_offset` is raised to the log start offset, and `epoch` must exceed the
+ * log's epoch there. Returns false, and changes nothing, during a truncation or after a failure. */
 bool log_insert_epoch(struct log *log, int32_t epoch, int64_t start_offset);
 
 struct log_segment_info {
