@@ -8,9 +8,11 @@ A simulator mutant may need hundreds of seeds. If --sample or --seeds ends the s
 which is neither a catch nor a failure. The exit status is 1 if a mutant survives its whole check or cannot be tested.
 
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
-states the rule that the mutant breaks. An optional line "# caught: seed N by CHECKER" names the seed to try first. One or more
-edits follow: a line "--- PATH", then lines that start with " " (context), "-" (removed) or "+" (added). An edit must match
-exactly one place. Matching ignores layout, comments and the text of strings, so rewording does not break a mutant.
+states the rule that the mutant breaks. A simulator mutant may have a line "# caught: seed N by CHECKER", which names the seed
+to try first. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row of "What destroys data"
+in broker/ARCHITECTURE.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context), "-" (removed)
+or "+" (added). An edit must match exactly one place. Matching ignores layout, comments and the text of strings, so rewording
+does not break a mutant.
 """
 import argparse
 import collections
@@ -29,6 +31,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])+'|"(?:\\.|[^"\\]|"\s*")*\"""", re.DOTALL)
 TOKEN = re.compile(r"""\w+|'(?:\\.|[^'\\])+'|\S""")
 RECORD = re.compile(r'\n# caught: seed (\d+).*')
+GUARDS = re.compile(r'\n# guards: (.*)')
 SEEDS = 1500
 SAMPLE_SEEDS = 8
 HANG_SECONDS = 1800  # For one test program or one seed.
@@ -69,6 +72,12 @@ def replace_once(source, old, new, name):
     return source[:start] + new + source[end:]
 
 
+def destructive_operations(root):
+    """Returns the first cell of each row of the table "What destroys data"."""
+    section = (root / 'broker/ARCHITECTURE.md').read_text().partition('\n## What destroys data\n')[2].partition('\n## ')[0]
+    return re.findall(r'^\| ([^|]+) \| [^|]+ \|', section.partition('|---')[2], re.MULTILINE)
+
+
 class Mutant:
     def __init__(self, path):
         self.path = path
@@ -88,6 +97,14 @@ class Mutant:
             old, new = ('\n'.join(line[1:] for line in lines if line[:1] != other) for other in '+-')
             sources[name] = replace_once(sources.get(name) or (root / name).read_text(), old, new, name)
         return sources
+
+    def check_guarded_row(self, root):
+        rows = GUARDS.findall(self.header)
+        if not rows and not self.uses_simulator:
+            raise MutantError('a test mutant needs a line "# guards: WHAT"; keep it only if it guards a row of "What destroys data"')
+        for row in rows:
+            if row not in destructive_operations(root):
+                raise MutantError(f'"What destroys data" in broker/ARCHITECTURE.md has no row "{row}"; update the mutant')
 
     def seeds_and_options(self):
         """Returns the seeds in the order in which to try them, and the simulator's other options."""
@@ -232,6 +249,7 @@ def judge(path, build, options):
         mutant = Mutant(path)
         if options.check:
             mutant.sources(build.root)
+            mutant.check_guarded_row(build.root)
             return 'applied', None
         with tempfile.TemporaryDirectory(prefix='barnabas-mutant.') as directory:
             work = pathlib.Path(directory)
@@ -260,7 +278,7 @@ def positive(text):
 
 def parse_options(arguments):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--check', action='store_true', help='only verify that the mutants still apply')
+    parser.add_argument('--check', action='store_true', help='only verify that the mutants still apply, and name existing rows')
     parser.add_argument('--build', type=pathlib.Path, metavar='DIR',
                         help='a build directory with tests (default: configure and use build/release)')
     parser.add_argument('--sample', type=positive, metavar='N', help='run N mutants, which the current commit selects')

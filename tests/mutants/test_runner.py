@@ -19,6 +19,8 @@ PROJECT = {
         endforeach()''',
     'broker/rule.h': 'enum { LIMIT = 100 };\nint holds(int n);\n',
     'broker/rule.c': '#include "broker/rule.h"\nint holds(int n) { return n != 2 && n < /* a comment */ LIMIT; }\n',
+    'broker/ARCHITECTURE.md': '\n## What destroys data\n\n| What | Where |\n|---|---|\n| **Logs** | |\n| A tail | `rule.c` |\n'
+                              '\n## Other\n\n| A head | `rule.c` |\n',
     'broker/unused.c': 'int unused;\n',
     'sim.c': r'''
         #include <stdio.h>
@@ -88,6 +90,17 @@ def test_outcome_in_a_sample(judge, check, edit, status, expected):
     actual, output = judge(check, edit, '--sample', '1')
     assert expected in output
     assert actual == status
+
+
+@pytest.mark.parametrize('check, guards, status', [
+    ('sim:', '', 0),
+    ('test: test_rule', '', 1),
+    ('test: test_rule', '# guards: A tail\n', 0),
+    *[('test: test_rule', f'# guards: {cell}\n', 1) for cell in ['A head', 'What', '**Logs**']],
+])
+def test_a_test_mutant_names_a_row_of_what_destroys_data(root, check, guards, status):
+    (root / 'tests/mutants/m.mutant').write_text(f'# {check}\n# A rule.\n{guards}{fails_from(4)}')
+    assert run.main(['--check'], root) == status
 
 
 def test_record_replaces_a_seed_that_fails_without_the_mutant(judge, root):
