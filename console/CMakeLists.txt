@@ -20,7 +20,9 @@ add_custom_command(
 file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
-module(console_model FOLDERS model model/fields USES acl placement sasl wire base LINKS PkgConfig::JANSSON)
+module(console_base FOLDERS base USES base LINKS PkgConfig::JANSSON)
+module(console_model FOLDERS model model/snapshot model/snapshot/fields model/health model/prediction model/text
+  USES console_base acl placement sasl wire LINKS PkgConfig::JANSSON)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets

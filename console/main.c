@@ -17,8 +17,8 @@
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
-#include "console/model/connector_secrets.h"
-#include "console/model/text_format.h"
+#include "console/model/text/connector_secrets.h"
+#include "console/base/text_format.h"
 
 /* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
  * a check 2 means "critical", so "unknown" is returned instead. */

@@ -7,7 +7,7 @@
 #include "common/wire/messages/produce.h"
 #include "console/actions/journal/journal.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 #include "console/records/topic_client.h"
 
 enum {

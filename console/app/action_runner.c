@@ -22,7 +22,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 struct runner {
     struct action_run *run;

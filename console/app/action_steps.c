@@ -6,8 +6,8 @@
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/print_action.h"
-#include "console/model/clock.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/base/json_strings.h"
 
 /* An action sends nothing if the cluster changes while its plan is checked, as a busy one may. */
 enum { MAX_REPLANS = 5, RETRY_DELAY_MS = 500, MIN_TIMEOUT_MS = 30000 };

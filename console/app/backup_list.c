@@ -4,9 +4,9 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/app/csv_output.h"
 #include "console/cluster/session.h"
-#include "console/model/backup.h"
-#include "console/model/gaps.h"
-#include "console/model/json_strings.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/text/gaps.h"
+#include "console/base/json_strings.h"
 #include "console/term/column.h"
 
 struct backup_listing {

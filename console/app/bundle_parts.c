@@ -7,7 +7,7 @@
 #include "console/app/commands.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/session.h"
-#include "console/model/connector_secrets.h"
+#include "console/model/text/connector_secrets.h"
 
 enum { INCOMPLETE = 3, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
 

@@ -17,9 +17,9 @@
 #include "console/app/bundle_parts.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/model/clock.h"
-#include "console/model/connector_secrets.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/model/text/connector_secrets.h"
+#include "console/base/json_strings.h"
 
 enum { FAILED = 1, INCOMPLETE = 3, MAX_CHILDREN = 6 };
 /* The time limits of one part and of starting the last one, in multiples of --timeout. */

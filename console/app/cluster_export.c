@@ -12,8 +12,8 @@
 #include "console/cluster/poller.h"
 #include "console/cluster/session.h"
 #include "console/manifest/export.h"
-#include "console/model/json_strings.h"
-#include "console/model/security.h"
+#include "console/base/json_strings.h"
+#include "console/model/snapshot/security.h"
 
 enum { TIMEOUT_PER_TOPIC_MS = 10, GAPS_SHOWN = 10 };
 

@@ -2,7 +2,7 @@
 #include "common/base/node_files.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/model/advice.h"
+#include "console/base/advice.h"
 #include "console/provision/cluster_dir.h"
 
 enum { CONTEXT_NAME_MAX = 48 }; /* inih shortens longer section names. */

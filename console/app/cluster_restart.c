@@ -14,8 +14,8 @@
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
 #include "console/app/restart_leaders.h"
-#include "console/model/json_strings.h"
-#include "console/model/outage.h"
+#include "console/base/json_strings.h"
+#include "console/model/prediction/outage.h"
 #include "console/restart/restart_command.h"
 #include "console/restart/restart_journal.h"
 

@@ -2,7 +2,7 @@
  * and the manual page, so a new command needs only a row. */
 #pragma once
 
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 
 extern const struct grammar command_table;
 /* What `barnabas` does without a command. Its name is "". */

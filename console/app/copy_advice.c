@@ -1,7 +1,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/app/commands.h"
 #include "console/app/print_action.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 static void add_position(struct bytes *out, const char *option, struct position p)
 {

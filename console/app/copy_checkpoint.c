@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "console/actions/journal/journal_files.h"
-#include "console/model/clock.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/base/json_strings.h"
 
 #define SUFFIX ".json"
 enum { MAX_FILES = 1000 };

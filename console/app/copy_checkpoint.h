@@ -2,7 +2,7 @@
  * offsets, never record contents or search conditions. */
 #pragma once
 
-#include "console/model/state_directory.h"
+#include "console/base/state_directory.h"
 #include "console/records/partitioner.h"
 #include "console/records/query.h"
 

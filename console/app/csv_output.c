@@ -2,7 +2,7 @@
 
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 #include "console/term/column.h"
 
 /* Where the JSON of a view that has no `fields` keeps the rows. */

@@ -3,7 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 #include "console/actions/record_producer.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 #include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 

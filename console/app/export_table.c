@@ -9,7 +9,7 @@
 #include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"
 #include "console/app/registry_session.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 static void print_records(const struct view *v, enum output_format format, FILE *to)
 {

@@ -21,7 +21,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 #include "console/model/recording/recording.h"
 #include "console/ui/commands.h"
 

@@ -8,11 +8,11 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/app/commands.h"
-#include "console/model/client_groups.h"
-#include "console/model/connect.h"
-#include "console/model/healing.h"
-#include "console/model/json_strings.h"
-#include "console/model/transactions.h"
+#include "console/model/snapshot/client_groups.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/healing.h"
+#include "console/base/json_strings.h"
+#include "console/model/snapshot/transactions.h"
 #include "console/ui/views/security.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)

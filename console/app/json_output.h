@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/actions/engine/action.h"
-#include "console/model/gaps.h"
+#include "console/model/text/gaps.h"
 #include "console/ui/views/view.h"
 
 struct json_t;

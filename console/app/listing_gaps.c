@@ -1,6 +1,6 @@
 #include "console/app/listing_gaps.h"
 
-#include "console/model/backup.h"
+#include "console/model/snapshot/backup.h"
 
 static const struct listing listings[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = {.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS | NEEDS_GROUPS,

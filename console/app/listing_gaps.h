@@ -1,8 +1,8 @@
-/* What the application reads for each view, and what a listing lacks (model/gaps.h). */
+/* What the application reads for each view, and what a listing lacks (text/gaps.h). */
 #pragma once
 
 #include "console/cluster/poller.h"
-#include "console/model/gaps.h"
+#include "console/model/text/gaps.h"
 #include "console/ui/views/view.h"
 
 struct listing {

@@ -3,7 +3,7 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/migration/survey.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum { INDENT = 11, COLUMNS = 80, OBJECTS_SHOWN = 8 };
 

@@ -5,9 +5,9 @@
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller.h"
-#include "console/model/clock.h"
-#include "console/model/connect.h"
-#include "console/model/group_causes.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/health/group_causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 

@@ -3,7 +3,7 @@
 #include "console/actions/journal/journal.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/muted_groups.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
 

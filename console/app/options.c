@@ -4,9 +4,9 @@
 
 #include "common/base/ini.h"
 #include "console/app/command_table.h"
-#include "console/model/clock.h"
-#include "console/model/time_format.h"
-#include "console/model/units.h"
+#include "console/base/clock.h"
+#include "console/base/time_format.h"
+#include "console/base/units.h"
 
 enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "console/cluster/config/cluster_context.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 #include "console/provision/cluster_layout.h"
 #include "console/ui/ui.h"
 

@@ -8,8 +8,8 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/model/advice.h"
-#include "console/model/connector_secrets.h"
+#include "console/base/advice.h"
+#include "console/model/text/connector_secrets.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 

@@ -8,7 +8,7 @@
 enum { ONCE_ERROR_BYTES = 700 };
 
 /* Returns the exit status: 0 on success, 1 if the output cannot be written, 2 for invalid
- * arguments, or 3 if the output is incomplete (model/gaps.h) or the named object does not exist. */
+ * arguments, or 3 if the output is incomplete (text/gaps.h) or the named object does not exist. */
 int print_view_run(const struct options *o);
 /* Looks up a set-aside item and prints its records. The exit status is that of `topic consume`. */
 int print_item_records_run(const struct options *o);

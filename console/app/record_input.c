@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
-#include "console/model/clock.h"
-#include "console/model/command.h"
+#include "console/base/clock.h"
+#include "console/model/text/command.h"
 
 #define HEADER_FIELDS "key key_hex value value_hex"
 #define RECORD_FIELDS                                                                              \

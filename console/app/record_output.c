@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 #include "common/base/utf8.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 enum { MIN_KEY_CELLS = 8, MAX_KEY_CELLS = 40 };
 

@@ -2,7 +2,7 @@
 
 #include "console/actions/journal/journal_files.h"
 #include "console/model/recording/recording.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 

@@ -4,7 +4,7 @@
 #include "console/actions/journal/journal.h"
 #include "console/app/action_runner.h"
 #include "console/app/command_table.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 /* An action sends nothing if the cluster changes while its plan is checked, as a busy one may. */
 enum { MAX_ATTEMPTS = 5, MIN_TIMEOUT_MS = 30000 };

@@ -10,7 +10,7 @@
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"
 #include "console/cluster/config/password_source.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 static void print_outcome(const struct action_run *run, FILE *to)
 {

@@ -3,7 +3,7 @@
 #include "console/app/command_table.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/model/command_completion.h"
+#include "console/model/text/command_completion.h"
 
 enum { MAX_WORDS = 64, MAX_CONTEXTS = 64, CLUSTER_TIMEOUT_MS = 1000 };
 

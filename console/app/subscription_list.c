@@ -4,7 +4,7 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/cluster/session.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 

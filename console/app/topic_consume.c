@@ -8,8 +8,8 @@
 
 #include "console/app/record_output.h"
 #include "console/cluster/session.h"
-#include "console/model/clock.h"
-#include "console/model/meter.h"
+#include "console/base/clock.h"
+#include "console/model/text/meter.h"
 #include "console/records/scanner.h"
 #include "console/records/topic_client.h"
 

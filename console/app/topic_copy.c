@@ -20,8 +20,8 @@
 #include "console/app/record_output.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
-#include "console/model/json_strings.h"
-#include "console/model/meter.h"
+#include "console/base/json_strings.h"
+#include "console/model/text/meter.h"
 #include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 

@@ -7,7 +7,7 @@
 #include "console/app/destination.h"
 #include "console/app/record_input.h"
 #include "console/cluster/session.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 #include "console/records/key_scan.h"
 #include "console/records/topic_client.h"
 

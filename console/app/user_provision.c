@@ -19,7 +19,7 @@
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/client_properties.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/model/security.h"
+#include "console/model/snapshot/security.h"
 #include "console/provision/client_files.h"
 #include "console/provision/random_text.h"
 

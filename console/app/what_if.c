@@ -3,8 +3,8 @@
 #include "console/app/commands.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
-#include "console/model/json_strings.h"
-#include "console/model/outage_report.h"
+#include "console/base/json_strings.h"
+#include "console/model/prediction/outage_report.h"
 
 enum { MAX_ROWS = 20 }; /* In each list of the table format. */
 

@@ -2,9 +2,9 @@
 
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/responses/connect.h"
-#include "console/model/clock.h"
-#include "console/model/fields.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/fields.h"
+#include "console/base/json_strings.h"
 
 #define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"
 

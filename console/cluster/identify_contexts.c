@@ -9,7 +9,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/session.h"
-#include "console/model/state_directory.h"
+#include "console/base/state_directory.h"
 
 struct lookup {
     struct target target;

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "console/model/json_strings.h"
-#include "console/model/state_directory.h"
+#include "console/base/json_strings.h"
+#include "console/base/state_directory.h"
 
 #define FILE_NAME "muted-groups.json"
 

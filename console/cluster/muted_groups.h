@@ -2,7 +2,7 @@
  * muted-groups.json in the state directory, which all consoles of one user share. */
 #pragma once
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 struct muted_groups;
 

@@ -7,8 +7,8 @@
 
 #include "common/wire/messages/fetch.h"
 #include "console/cluster/poller_internal.h"
-#include "console/model/freshness.h"
-#include "console/model/tiering.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/tiering.h"
 
 enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };
 enum { PARTITION_BYTES = 64 << 10, RESPONSE_BYTES = 1 << 20 };

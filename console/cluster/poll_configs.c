@@ -8,9 +8,9 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/set_aside.h"
-#include "console/model/clock.h"
-#include "console/model/dir_contents.h"
-#include "console/model/freshness.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/freshness.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 

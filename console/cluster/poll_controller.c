@@ -13,10 +13,10 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/backup.h"
-#include "console/model/clock.h"
-#include "console/model/freshness.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/backup.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/healing.h"
 
 static void choose_forwarder(struct poll *p)
 {

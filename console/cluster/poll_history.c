@@ -8,8 +8,8 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/history.h"
-#include "console/model/broker_status.h"
-#include "console/model/clock.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/base/clock.h"
 
 enum {
     PAGE_EVENTS = 1000,

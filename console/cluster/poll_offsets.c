@@ -8,8 +8,8 @@
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
-#include "console/model/clock.h"
-#include "console/model/shared_topics.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/shared_topics.h"
 
 /* Special values of the ReplicaId field in a ListOffsets request. */
 enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 };

@@ -4,7 +4,7 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/describe_topic_partitions.h"
 #include "console/cluster/poller_internal.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000 };
 

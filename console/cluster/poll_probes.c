@@ -16,9 +16,9 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/links.h"
-#include "console/model/broker_pauses.h"
-#include "console/model/broker_status.h"
-#include "console/model/clock.h"
+#include "console/model/health/broker_pauses.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/base/clock.h"
 
 enum { FENCED_EVERY_MS = 5000, BUSY_NS = 20000000 };
 /* Between polls, a broker is probed at every tick while it is new or has recently been late. */

@@ -13,7 +13,7 @@
 #include "common/wire/reflection.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 enum { MIN_PAUSE_MS = 10000, MAX_PAUSE_MS = 600000, PROMPT_CLOSE_MS = 2000 };
 /* Each forbidden API can close the connection in turn. A close fails a request twice: in flight,

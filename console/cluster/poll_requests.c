@@ -7,8 +7,8 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/links.h"
-#include "console/model/clock.h"
-#include "console/model/policy_usage.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/policy_usage.h"
 
 /* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
  * controller. */

@@ -12,9 +12,9 @@
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/tokens.h"
-#include "console/model/clock.h"
-#include "console/model/policy_usage.h"
-#include "console/model/security_syntax.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/policy_usage.h"
+#include "console/model/text/security_syntax.h"
 
 enum { PROBE_EVERY_MS = 30000 };
 

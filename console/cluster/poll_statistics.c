@@ -13,8 +13,8 @@
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/statistics.h"
-#include "console/model/clients.h"
-#include "console/model/clock.h"
+#include "console/model/snapshot/clients.h"
+#include "console/base/clock.h"
 
 enum {
     REFUSED_RETRY_MS = 60000, /* For a broker that lacks the API or rejects the request. */

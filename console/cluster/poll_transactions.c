@@ -11,7 +11,7 @@
 #include "common/wire/messages/list_transactions.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/list_offsets_builder.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 enum { SWEEP_PARTITIONS = 1000, SWEEP_EVERY_MS = 5000, MAX_IDS_PER_BROKER = 1000 };
 

@@ -25,8 +25,8 @@
  * published again, marked as stale. */
 #pragma once
 
-#include "console/model/model.h"
-#include "console/model/text_format.h"
+#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
 
 struct uv_loop_s;
 struct connection_options;

@@ -4,9 +4,9 @@
 #include "common/client/conn.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/restore.h"
-#include "console/model/model.h"
-#include "console/model/text_format.h"
-#include "console/model/topic_access.h"
+#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
+#include "console/model/text/topic_access.h"
 
 enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 

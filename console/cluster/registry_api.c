@@ -1,8 +1,8 @@
 #include "console/cluster/registry_api.h"
 
 #include "common/secrets/read_file.h"
-#include "console/model/json_strings.h"
-#include "console/model/model.h"
+#include "console/base/json_strings.h"
+#include "console/model/snapshot/model.h"
 
 enum { REGISTRY_MAX_REASONS = 100, REGISTRY_MAX_CHECKED_VERSIONS = 1000 };
 

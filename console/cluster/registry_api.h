@@ -7,8 +7,8 @@
 #pragma once
 
 #include "console/cluster/rest_client.h"
-#include "console/model/registry.h"
-#include "console/model/text_format.h"
+#include "console/model/snapshot/registry.h"
+#include "console/base/text_format.h"
 
 enum { REGISTRY_LATEST = 0 };
 

@@ -9,7 +9,7 @@
 
 #include "common/client/cluster.h"
 #include "console/cluster/config/cluster_context.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 struct model;
 

@@ -2,7 +2,7 @@
 
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 struct stored_copies *stored_copies_new(const struct model *m, struct arena *arena)
 {

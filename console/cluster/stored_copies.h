@@ -3,8 +3,8 @@
 #pragma once
 
 #include "common/wire/messages/describe_backup.h"
-#include "console/model/model.h"
-#include "console/model/text_format.h"
+#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
 
 struct stored_copy {
     const char *topic;

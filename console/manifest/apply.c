@@ -16,8 +16,8 @@
 #include "common/wire/messages/list_groups.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/freshness.h"
-#include "console/model/security_syntax.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/text/security_syntax.h"
 
 enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
 

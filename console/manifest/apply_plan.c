@@ -9,7 +9,7 @@
 #include "console/actions/kinds/policy_preview.h"
 #include "console/actions/kinds/rebalance.h"
 #include "console/manifest/apply.h"
-#include "console/model/config_value.h"
+#include "console/base/config_value.h"
 
 enum { BATCH_ROWS = 500 };
 

@@ -3,8 +3,8 @@
 #include <yaml.h>
 
 #include "console/manifest/manifest.h"
-#include "console/model/json_strings.h"
-#include "console/model/security_syntax.h"
+#include "console/base/json_strings.h"
+#include "console/model/text/security_syntax.h"
 #include "common/wire/stored_rows.h"
 
 static void set_text(json_t *object, const char *key, const char *text)

@@ -3,7 +3,7 @@
 
 #include <jansson.h>
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 /* Returns the objects that `prefix` covers, in a stable order; the caller owns the result. `m`
  * needs the topics' overrides, a broker's configs, the ACLs and the quotas. If anything is missing,

@@ -4,7 +4,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/manifest/yaml_reader.h"
-#include "console/model/security_syntax.h"
+#include "console/model/text/security_syntax.h"
 
 enum { MAX_MEMORY_BYTES = 256 << 20 };
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "console/actions/kinds/config_list.h"
-#include "console/model/security.h"
+#include "console/model/snapshot/security.h"
 
 struct manifest_config {
     struct config_change change;

@@ -2,7 +2,7 @@
 
 #include "common/base/utf8.h"
 #include "common/secrets/read_file.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 
 enum {
     MAX_TOKENS = 3000000,

@@ -1,6 +1,6 @@
 #include "console/migration/report.h"
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 void migration_report_add(struct migration_report *report, enum migration_severity severity,
                           const char *object, const char *remedy, const char *problem_format, ...)

@@ -5,11 +5,11 @@
  * broker restart does not evict all earlier events. */
 #include "console/model/change_events.h"
 
-#include "console/model/broker_status.h"
-#include "console/model/connect.h"
-#include "console/model/damage.h"
-#include "console/model/dir_contents.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/timeline.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
  * poll. Further changes are summarized in one event. */

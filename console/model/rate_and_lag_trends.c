@@ -9,15 +9,15 @@
 #include "console/model/rate_and_lag_trends.h"
 
 #include "common/base/hash.h"
-#include "console/model/backup.h"
-#include "console/model/broker_status.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/change_events.h"
-#include "console/model/group_progress.h"
-#include "console/model/lag_history.h"
-#include "console/model/shared_topics.h"
-#include "console/model/throughput.h"
-#include "console/model/tiering.h"
-#include "console/model/time_series.h"
+#include "console/model/health/group_progress.h"
+#include "console/model/snapshot/lag_history.h"
+#include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/throughput.h"
+#include "console/model/snapshot/tiering.h"
+#include "console/base/time_series.h"
 
 enum {
     RATE_WINDOW_MS = 10000,

@@ -5,7 +5,7 @@
  * interpolated between polls, and unknown if the history does not go back far enough. */
 #pragma once
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 struct trends;
 

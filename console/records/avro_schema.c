@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 #include "console/records/json_text.h"
 
 struct parser {

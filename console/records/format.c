@@ -3,7 +3,7 @@
 #include <wchar.h>
 
 #include "common/base/utf8.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 /* The part of a key or value that is displayed. */
 struct prefix {

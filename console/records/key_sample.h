@@ -3,7 +3,7 @@
  * the brokers nothing unless a partition is on screen. It does no I/O. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 struct message;
 

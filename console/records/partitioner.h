@@ -2,7 +2,7 @@
  * Kafka does not record that, so it is inferred from the partitions of recent keys. No I/O. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "console/records/message.h"
 
 /* Of those that fit equally well, the first is chosen. */

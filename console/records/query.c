@@ -1,6 +1,6 @@
 #include "console/records/query.h"
 
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 #include "console/records/jq_filter.h"
 
 /* The first four names are in the order of enum term_kind. */

@@ -1,7 +1,7 @@
 /* Selects records of a topic: the partitions, the range and the conditions that must all hold. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "console/records/message.h"
 
 #define POSITION_USAGE                                                                             \

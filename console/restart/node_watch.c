@@ -8,7 +8,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/session.h"
-#include "console/model/outage.h"
+#include "console/model/prediction/outage.h"
 
 enum { PROBE_EVERY_MS = 200, MAX_VERSION_BYTES = 64 };
 

@@ -7,7 +7,7 @@
 #include "common/base/utf8.h"
 #include "console/actions/journal/journal.h"
 #include "console/actions/journal/journal_files.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum err restart_journal_lock(const char *cluster_id, enum restart_lock lock, int *fd,
                               struct err_text *text)

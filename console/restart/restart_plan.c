@@ -1,8 +1,8 @@
 #include "console/restart/restart_plan.h"
 
-#include "console/model/broker_status.h"
-#include "console/model/freshness.h"
-#include "console/model/outage_report.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/prediction/outage_report.h"
 
 const char *restart_node_role(const struct restart_node *node)
 {

@@ -1,8 +1,8 @@
 #include "console/term/column.h"
 
-#include "console/model/broker_status.h"
-#include "console/model/security.h"
-#include "console/model/time_format.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/security.h"
+#include "console/base/time_format.h"
 #include "console/term/table.h"
 
 struct column column_bind(struct column column)

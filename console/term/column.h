@@ -2,8 +2,8 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/model/field_value.h"
-#include "console/model/text_format.h"
+#include "console/model/snapshot/field_value.h"
+#include "console/base/text_format.h"
 #include "console/term/theme.h"
 
 struct row_id {

@@ -6,7 +6,7 @@
  * word stays if the name would be ambiguous without it. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 /* Zero-initialize a set, add its names, and call name_set_finish before shortening any. */
 struct name_set {

@@ -1,7 +1,7 @@
 /* Titled panels and time-series graphs, from which the overview and the detail panes are built. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "console/term/screen.h"
 
 struct panel_frame {

@@ -11,7 +11,7 @@
 #include <wchar.h>
 
 #include "console/term/key_bindings.h"
-#include "console/model/meter.h"
+#include "console/model/text/meter.h"
 #include "console/term/tty.h"
 
 /* Curses key codes for the bracketed-paste delimiters that tty.c enables. */

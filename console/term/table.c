@@ -1,6 +1,6 @@
 #include "console/term/table.h"
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 enum { WHEEL_ROWS = 3 };
 

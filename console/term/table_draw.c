@@ -1,6 +1,6 @@
 /* Measures and draws the visible rows of a table. */
 
-#include "console/model/meter.h"
+#include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/term/column_layout.h"
 #include "console/term/name_set.h"

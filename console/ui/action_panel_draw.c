@@ -4,7 +4,7 @@
 #include "console/ui/ui_internal.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/model/meter.h"
+#include "console/model/text/meter.h"
 
 enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3, AMPLE_CHANGES = 20 };
 enum { MAX_SUFFIX_CELLS = 7, MAX_COMPARED_TOPICS = 256 };

@@ -2,7 +2,7 @@
  * frame, because each poll replaces the objects. */
 #include "console/ui/menu.h"
 
-#include "console/model/security_syntax.h"
+#include "console/model/text/security_syntax.h"
 #include "console/term/panel.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"

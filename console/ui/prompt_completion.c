@@ -3,9 +3,9 @@
  *
  * A key press reads each name once, and copies only those that enter the list. */
 
-#include "console/model/command_completion.h"
-#include "console/model/connect.h"
-#include "console/model/name_match.h"
+#include "console/model/text/command_completion.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/text/name_match.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/command_target.h"
 

@@ -1,7 +1,7 @@
 /* Draws the prompt, and above it the search results, or the command's usage and arguments. */
 
-#include "console/model/connect.h"
-#include "console/model/connector_secrets.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/text/connector_secrets.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 

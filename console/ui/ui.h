@@ -6,7 +6,7 @@
 #pragma once
 
 #include "console/ui/action_panel.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 #include "console/term/prompt.h"
 #include "console/ui/views/view.h"
 

@@ -1,7 +1,7 @@
 /* Fuzzes the parsers of Kafka Connect's responses. The input is a JSON array of a listing, a
  * plug-in's settings, topics, offsets and plug-ins. The result must survive a recording. */
 #include "console/cluster/responses/connect.h"
-#include "console/model/fields.h"
+#include "console/model/snapshot/fields.h"
 #include "console/model/recording/codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -10,7 +10,7 @@
 #include "common/wire/messages/consumer_protocol_assignment.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/session.h"
-#include "console/model/causes.h"
+#include "console/model/text/causes.h"
 #include "console/model/recording/codec.h"
 #include "tests/console/simulation/environment.h"
 #include "tests/fuzz/message_edits.h"

@@ -16,7 +16,7 @@ OK = 0  # The exit status of a check that passes.
 
 
 def advised_commands(text):
-    """Returns (the words before it, command) for each command in advice, by the rule of console/model/advice.h."""
+    """Returns (the words before it, command) for each command in advice, by the rule of console/base/advice.h."""
     return [(match[1], match[2] or match[3]) for match in re.finditer(r'([^;\n]*?)(?:: barnabas ([^;\n]+)|`barnabas ([^`]+)`)', text)]
 
 

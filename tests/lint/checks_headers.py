@@ -36,6 +36,7 @@ PUBLIC_HEADERS = {
     "common/placement": "planner.h",
     "console/actions/engine": "action.h",
     "console/cluster": "poller.h",
+    "console/model": "snapshot/model.h",
     "console/ui/views": "view.h",
 }
 INTERNAL_HEADERS = {
@@ -57,7 +58,7 @@ INTERNAL_HEADERS = {
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",
     "console/app": "commands.h",
-    "console/model/fields": "../fields.h",
+    "console/model/snapshot/fields": "../fields.h",
     "console/ui": "commands.h",
 }
 

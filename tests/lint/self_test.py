@@ -122,8 +122,8 @@ class LintTest(unittest.TestCase):
         self.expect(("setting", "broker/config/settings_x.c", 3))
 
     def test_snapshot_fields(self):
-        tables = "console/model/fields/a_fields.c"
-        self.write("console/model/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
+        tables = "console/model/snapshot/fields/a_fields.c"
+        self.write("console/model/snapshot/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
         for row, lines in (("{2, AT(name), FIELD_TEXT},", []), ("", [4]), ("{1, AT(name), FIELD_TEXT},", [3]),
                            ("{2, AT(name), FIELD_NUMBER},", [3])):
             self.write(tables, "#define OWNER struct a\n{1, AT(id), FIELD_NUMBER},\n%s\n#undef OWNER\n" % row)

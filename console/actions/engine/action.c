@@ -20,9 +20,9 @@
 #include "console/actions/engine/replica_loss.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
-#include "console/model/freshness.h"
-#include "console/model/healing.h"
-#include "console/model/links.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/healing.h"
+#include "console/model/snapshot/links.h"
 
 static unsigned preview_count;
 

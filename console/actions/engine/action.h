@@ -16,8 +16,8 @@
 
 #include "common/wire/self_healing.h"
 #include "console/cluster/recovery_api.h"
-#include "console/model/model.h"
-#include "console/model/text_format.h"
+#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */

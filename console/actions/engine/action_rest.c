@@ -5,7 +5,7 @@
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/journal_entry.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 
 enum { REST_CHANGE_TIMEOUT_MS = 30000 };
 

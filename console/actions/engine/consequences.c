@@ -2,11 +2,11 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/record_loss.h"
-#include "console/model/clients.h"
-#include "console/model/config_value.h"
-#include "console/model/connect.h"
-#include "console/model/security.h"
-#include "console/model/set_aside_report.h"
+#include "console/model/snapshot/clients.h"
+#include "console/base/config_value.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/security.h"
+#include "console/model/snapshot/set_aside_report.h"
 
 enum { MAX_NAMED = 3, MAX_NAME_CELLS = 40 };
 

@@ -1,7 +1,7 @@
 #include "console/actions/engine/copy_progress.h"
 
 #include "console/actions/engine/replication_throttle.h"
-#include "console/model/meter.h"
+#include "console/model/text/meter.h"
 #include "console/actions/engine/action_ops.h"
 
 enum {

@@ -1,7 +1,7 @@
 #include "console/actions/engine/kafka_command.h"
 
 #include "console/actions/engine/action_ops.h"
-#include "console/model/advice.h"
+#include "console/base/advice.h"
 
 void kafka_command_option(struct bytes *out, const char *option, const char *value)
 {

@@ -2,8 +2,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/dir_contents.h"
-#include "console/model/freshness.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/freshness.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {

@@ -1,8 +1,8 @@
 #include "console/actions/engine/record_loss.h"
 
 #include "console/actions/engine/consequences.h"
-#include "console/model/config_value.h"
-#include "console/model/tiering.h"
+#include "console/base/config_value.h"
+#include "console/model/snapshot/tiering.h"
 
 static const char *const setting_names[RETENTION_SETTINGS] = {
     [RETENTION_MS] = "retention.ms",

@@ -2,7 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
-#include "console/model/config_value.h"
+#include "console/base/config_value.h"
 
 /* A partition after the change. */
 struct remainder {

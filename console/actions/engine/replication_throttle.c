@@ -2,7 +2,7 @@
 
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 

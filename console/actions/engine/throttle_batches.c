@@ -10,7 +10,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 enum { RATES_EVERY_MS = 5000, PROPAGATION_MS = 2000 };
 

@@ -3,8 +3,8 @@
 #include "common/base/runbooks.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
-#include "console/model/config_value.h"
-#include "console/model/healing.h"
+#include "console/base/config_value.h"
+#include "console/model/snapshot/healing.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
                       const char *format, ...)

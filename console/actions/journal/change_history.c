@@ -2,7 +2,7 @@
 
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 /* A plan can have many thousands of rows, so the list keeps only a copy of the header. */
 static struct journal_entry *summarize(struct journal_entry *full)

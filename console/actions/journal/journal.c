@@ -18,9 +18,9 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
-#include "console/model/clock.h"
-#include "console/model/healing.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/healing.h"
+#include "console/base/json_strings.h"
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 

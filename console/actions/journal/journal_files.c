@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "console/model/clock.h"
-#include "console/model/json_strings.h"
+#include "console/base/clock.h"
+#include "console/base/json_strings.h"
 
 #define DIRECT_SUFFIX "w"
 enum { IDS_PER_SECOND = 100 };

@@ -4,7 +4,7 @@
 #include <jansson.h>
 
 #include "console/actions/engine/journal_entry.h"
-#include "console/model/state_directory.h"
+#include "console/base/state_directory.h"
 
 enum { JOURNAL_PATH_BYTES = STATE_PATH_BYTES, JOURNAL_MAX_PLANS = 1000 };
 

@@ -1,7 +1,7 @@
 #include "console/actions/journal/journal_notices.h"
 
 #include "console/actions/engine/action_ops.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 enum { READ_EVERY_MS = 1000 };
 

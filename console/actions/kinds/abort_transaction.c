@@ -13,7 +13,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/transactions.h"
+#include "console/model/snapshot/transactions.h"
 
 enum { FENCE_RETRY_MS = 100, FENCE_ATTEMPTS = ADMIN_TIMEOUT_MS / FENCE_RETRY_MS };
 

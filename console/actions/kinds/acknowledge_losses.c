@@ -5,7 +5,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/history.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 enum { MAX_LISTED = 6 };
 

@@ -14,9 +14,9 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
-#include "console/model/command.h"
-#include "console/model/config_value.h"
-#include "console/model/healing.h"
+#include "console/model/text/command.h"
+#include "console/base/config_value.h"
+#include "console/model/snapshot/healing.h"
 
 #define HIDDEN "(hidden)"
 

@@ -2,7 +2,7 @@
 
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/rebalance.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
 

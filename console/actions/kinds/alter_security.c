@@ -20,8 +20,8 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/policy_preview.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/acl_explanation.h"
-#include "console/model/security_syntax.h"
+#include "console/model/text/acl_explanation.h"
+#include "console/model/text/security_syntax.h"
 
 struct security_spec {
     enum security_kind kind;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/actions/kinds/resource_requests.h"
-#include "console/model/security.h"
+#include "console/model/snapshot/security.h"
 
 /* Adds a row that gives the entry a new value, or deletes it if `value` is NULL. */
 struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,

@@ -21,9 +21,9 @@
 #include "console/actions/kinds/restore_cluster.h"
 #include "console/actions/kinds/restore_effects.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/backup.h"
-#include "console/model/freshness.h"
-#include "console/model/time_format.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/base/time_format.h"
 
 struct backup_spec {
     struct catalog catalog;

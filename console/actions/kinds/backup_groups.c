@@ -3,7 +3,7 @@
 #include "common/wire/backup.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 enum { NAMED_TOPICS_MAX = 5 };
 

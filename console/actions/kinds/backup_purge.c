@@ -10,7 +10,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/record_loss.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 struct purge_query {
     struct catalog catalog;

@@ -7,7 +7,7 @@
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
-#include "console/model/links.h"
+#include "console/model/snapshot/links.h"
 
 struct leader_counts {
     const struct model *m;

@@ -1,8 +1,8 @@
 /* Moves replicas to a new broker until it has an even share. */
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
-#include "console/model/dir_contents.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/healing.h"
 
 static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)

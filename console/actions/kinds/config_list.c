@@ -2,8 +2,8 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/model/config_value.h"
-#include "console/model/units.h"
+#include "console/base/config_value.h"
+#include "console/base/units.h"
 
 bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
 {

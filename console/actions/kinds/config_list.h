@@ -1,7 +1,7 @@
 /* The KEY=VALUE arguments of the commands that set configs. */
 #pragma once
 
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 struct action_plan;
 struct model;

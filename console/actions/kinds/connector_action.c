@@ -14,7 +14,7 @@
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum {
     SETTLE_MS = 3000,

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "console/actions/engine/action_ops.h"
-#include "console/model/connect.h"
-#include "console/model/connector_secrets.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/text/connector_secrets.h"
 
 struct rest_response;
 

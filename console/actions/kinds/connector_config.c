@@ -7,10 +7,10 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/connector_action.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/responses/connect.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 /* Errors give an argument's position, because its text may be a misplaced password. */
 static enum err parse_settings(struct action_spec *spec, int first, json_t *config,

@@ -10,8 +10,8 @@
 #include "console/actions/kinds/connector_action.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/connect_poller.h"
-#include "console/model/advice.h"
-#include "console/model/json_strings.h"
+#include "console/base/advice.h"
+#include "console/base/json_strings.h"
 
 static const char *format_object(struct arena *arena, const json_t *object, size_t flags)
 {

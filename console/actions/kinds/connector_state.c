@@ -4,7 +4,7 @@
 #include "console/actions/kinds/connector_action.h"
 #include "console/actions/kinds/connector_set.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/advice.h"
+#include "console/base/advice.h"
 
 /* Stores the first connector and the next `count` arguments as marks. */
 static void mark_connectors(struct action_spec *spec, int count)

@@ -1,7 +1,7 @@
 #include "console/actions/kinds/controller_plan.h"
 
 #include "common/wire/kafka_error.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
                              const struct action_ops *asking, enum healing_trigger trigger)

@@ -4,7 +4,7 @@
 
 #include "common/wire/messages/alter_self_healing.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/planning.h"
+#include "console/model/prediction/planning.h"
 
 /* The controller first needs the sizes from every broker, and may have to fence one. */
 enum { CONTROLLER_PLAN_TIMEOUT_MS = 15000 };

@@ -4,9 +4,9 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/advice.h"
-#include "console/model/group_type.h"
-#include "console/model/topology.h"
+#include "console/base/advice.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/topology.h"
 
 static bool has_internal_topics(const struct model_topology *t)
 {

@@ -6,8 +6,8 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/advice.h"
-#include "console/model/group_type.h"
+#include "console/base/advice.h"
+#include "console/model/snapshot/group_type.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
 static enum err parse(struct action_spec *spec, struct err_text *text)

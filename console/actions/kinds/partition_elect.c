@@ -4,7 +4,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
-#include "console/model/links.h"
+#include "console/model/snapshot/links.h"
 
 static void validate(struct action_plan *plan, const struct model *m,
                      const struct model_partition *p, int to)

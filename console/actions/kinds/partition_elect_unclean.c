@@ -17,7 +17,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/replica_logs.h"
 #include "console/cluster/stored_copies.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 /* Brokers that have this setting also report their logs to the controller. */
 #define SET_ASIDE_CONFIG "log.set.aside.retention.ms"

@@ -12,7 +12,7 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/dir_contents.h"
+#include "console/model/snapshot/dir_contents.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };

@@ -5,7 +5,7 @@
 
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/partition_replay.h"
-#include "console/model/tiering.h"
+#include "console/model/snapshot/tiering.h"
 
 /* Returns the new assignment, preferred leader first. An empty one cancels the reassignment. */
 static struct action_brokers target_of(const struct action_spec *spec)

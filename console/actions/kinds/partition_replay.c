@@ -10,7 +10,7 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/undo.h"
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 

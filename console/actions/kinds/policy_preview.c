@@ -3,7 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_policies.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/security_syntax.h"
+#include "console/model/text/security_syntax.h"
 
 enum { RULES_PER_PREVIEW = 500, LINE_END_BYTES = 32 };
 

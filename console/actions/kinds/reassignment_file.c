@@ -16,7 +16,7 @@
 #include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/rebalance.h"
-#include "console/model/freshness.h"
+#include "console/model/snapshot/freshness.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 

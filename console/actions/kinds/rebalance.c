@@ -3,8 +3,8 @@
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/kinds/held_topics.h"
-#include "console/model/healing.h"
-#include "console/model/planning.h"
+#include "console/model/snapshot/healing.h"
+#include "console/model/prediction/planning.h"
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */
 static const char cancellation[] = "cancels its reassignment";

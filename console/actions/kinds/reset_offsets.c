@@ -19,10 +19,10 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/share_offsets.h"
 #include "console/cluster/admin_client.h"
-#include "console/model/advice.h"
-#include "console/model/group_type.h"
-#include "console/model/time_format.h"
-#include "console/model/topology.h"
+#include "console/base/advice.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/base/time_format.h"
+#include "console/model/snapshot/topology.h"
 
 enum { COORDINATOR_RETRY_MS = 100 };
 

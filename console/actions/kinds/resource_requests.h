@@ -7,7 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/wire.h"
 #include "console/actions/kinds/config_list.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 struct admin_request;
 

@@ -8,7 +8,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/alter_security.h"
-#include "console/model/config_value.h"
+#include "console/base/config_value.h"
 
 /* The names of rows start with their kind, as those of security entries do. */
 #define BLOCK_ROW   "block "

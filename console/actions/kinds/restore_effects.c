@@ -3,7 +3,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/config_list.h"
-#include "console/model/dir_contents.h"
+#include "console/model/snapshot/dir_contents.h"
 
 static void add_effect(struct action_plan *plan, const char *text)
 {

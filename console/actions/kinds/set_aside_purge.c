@@ -10,8 +10,8 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/freshness.h"
-#include "console/model/set_aside_report.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/set_aside_report.h"
 
 enum { BATCH_ITEMS = 500 };
 

@@ -5,8 +5,8 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"
-#include "console/model/advice.h"
-#include "console/model/security.h"
+#include "console/base/advice.h"
+#include "console/model/snapshot/security.h"
 
 enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
 

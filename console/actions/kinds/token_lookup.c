@@ -4,8 +4,8 @@
 #include "common/wire/messages/describe_delegation_token.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/cluster/responses/tokens.h"
-#include "console/model/time_format.h"
-#include "console/model/units.h"
+#include "console/base/time_format.h"
+#include "console/base/units.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

@@ -5,7 +5,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/token_lookup.h"
 #include "console/cluster/responses/tokens.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 
 struct renewal {
     struct token_target target;

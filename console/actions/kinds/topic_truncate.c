@@ -9,8 +9,8 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/config_value.h"
-#include "console/model/time_format.h"
+#include "console/base/config_value.h"
+#include "console/base/time_format.h"
 
 /* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
 struct truncation {

@@ -10,7 +10,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/held_topics.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/topic_access.h"
+#include "console/model/text/topic_access.h"
 
 typedef struct list_deleted_topics_response_topic deleted_topic;
 

@@ -6,7 +6,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/security_syntax.h"
+#include "console/model/text/security_syntax.h"
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
 

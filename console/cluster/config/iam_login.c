@@ -21,7 +21,7 @@
 #include "common/client/http_request.h"
 #include "common/sasl/scram.h"
 #include "common/secrets/read_file.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 enum {
     REUSE_MS = 500,

@@ -3,10 +3,10 @@
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/history.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/broker_pauses.h"
-#include "console/model/client_failures.h"
-#include "console/model/broker_status.h"
-#include "console/model/health_conditions.h"
+#include "console/model/health/broker_pauses.h"
+#include "console/model/snapshot/client_failures.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/health/health_conditions.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
 

@@ -2,8 +2,8 @@
 
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
-#include "console/model/clients.h"
-#include "console/model/freshness.h"
+#include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/freshness.h"
 
 enum { NAME_MAX_BYTES = 255, SOFTWARE_MAX_BYTES = 96, WINDOW_MIN_MS = 250 };
 /* A larger time is invalid. The limit prevents overflow. */

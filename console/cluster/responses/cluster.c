@@ -10,9 +10,9 @@
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/shared_topics.h"
-#include "console/model/text_format.h"
-#include "console/model/tiering.h"
+#include "console/model/snapshot/shared_topics.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/tiering.h"
 
 bool is_authorization_error(enum kafka_error error_code)
 {

@@ -5,8 +5,8 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/damage.h"
-#include "console/model/dir_contents.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/dir_contents.h"
 
 static int64_t parse_number(struct wire_str text)
 {

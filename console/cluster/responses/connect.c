@@ -1,7 +1,7 @@
 #include "console/cluster/responses/connect.h"
 
 #include "common/base/utf8.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 
 enum {
     CONNECT_MAX_TOPICS = 10000,

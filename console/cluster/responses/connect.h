@@ -2,8 +2,8 @@
  * allocated in `arena`, and have their secrets masked. Source: KIP-465, 558, 769 and 875. */
 #pragma once
 
-#include "console/model/connect.h"
-#include "console/model/connector_secrets.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/text/connector_secrets.h"
 
 enum {
     CONNECT_MAX_CONNECTORS = 5000, /* Of one cluster, like the next two. */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_statistics.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 /* The most that a partition of a group takes: its assignment, and its offset entry. */
 enum { GROUP_PARTITION_BYTES = sizeof(struct model_assigned) + sizeof(struct model_offset) };

@@ -1,9 +1,9 @@
 /* Applies DescribeSelfHealing to a snapshot. A value from a later release is shown as unknown. */
-#include "console/model/healing.h"
+#include "console/model/snapshot/healing.h"
 
 #include "common/wire/messages/describe_self_healing.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/fields.h"
+#include "console/model/snapshot/fields.h"
 
 /* Allocates the list `to` for the items of the response's array `from`, up to the limit. */
 #define NEW_LIST(to, length, from)                                                                 \

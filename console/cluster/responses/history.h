@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_history.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/timeline.h"
 
 /* Returns the event of node `reporter`, without an id, as if that node's clock had dated it. Its
  * strings are in `arena`, and its numbers are small enough to be added. */

@@ -2,9 +2,9 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_links.h"
-#include "console/model/broker_status.h"
-#include "console/model/clock.h"
-#include "console/model/fields.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/base/clock.h"
+#include "console/model/snapshot/fields.h"
 
 enum { MAX_LINKS = 4096, MAX_TEXT_BYTES = 300 };
 

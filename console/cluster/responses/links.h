@@ -1,7 +1,7 @@
 /* Applies DescribeLinks to a draft snapshot. */
 #pragma once
 
-#include "console/model/links.h"
+#include "console/model/snapshot/links.h"
 
 struct describe_links_response;
 

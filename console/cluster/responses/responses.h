@@ -25,7 +25,7 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/messages/streams_group_describe.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 /* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */
 bool is_authorization_error(enum kafka_error error_code);

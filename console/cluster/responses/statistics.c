@@ -4,10 +4,10 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
-#include "console/model/damage.h"
-#include "console/model/dir_contents.h"
-#include "console/model/group_type.h"
-#include "console/model/shared_topics.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/shared_topics.h"
 
 struct page {
     struct model *draft;

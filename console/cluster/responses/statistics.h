@@ -5,7 +5,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_statistics.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 /* Applies the partitions of one page. Returns false if it names a topic, partition or replica that
  * the snapshot's metadata lacks; that entry must then be requested again. */

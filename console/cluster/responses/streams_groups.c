@@ -6,7 +6,7 @@
 #include "common/wire/messages/streams_group_describe.h"
 #include "console/cluster/responses/groups.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/topology.h"
+#include "console/model/snapshot/topology.h"
 
 /* The three lists of an assignment have distinct generated types. */
 struct task_list {

@@ -1,11 +1,11 @@
-/* Applies what responses say about tiered storage (console/model/tiering.h). */
+/* Applies what responses say about tiered storage (console/model/snapshot/tiering.h). */
 #pragma once
 
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/list_offsets.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 #define SKIPS_TIERED_SEGMENTS_SETTING "follower.fetch.last.tiered.offset.enable"
 

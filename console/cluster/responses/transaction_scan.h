@@ -14,7 +14,7 @@
 #include "common/wire/messages/describe_producers.h"
 #include "common/wire/messages/describe_transactions.h"
 #include "common/wire/messages/list_transactions.h"
-#include "console/model/transactions.h"
+#include "console/model/snapshot/transactions.h"
 
 #define TRANSACTION_STATE_TOPIC "__transaction_state"
 

@@ -2,13 +2,13 @@
  * count by the remaining bytes, and bounds the snapshot's memory. */
 #include "console/model/recording/codec.h"
 
-#include "console/model/clients.h"
-#include "console/model/damage.h"
-#include "console/model/fields.h"
-#include "console/model/health_conditions.h"
-#include "console/model/shared_topics.h"
-#include "console/model/timeline.h"
-#include "console/model/topology.h"
+#include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/fields.h"
+#include "console/model/health/health_conditions.h"
+#include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/timeline.h"
+#include "console/model/snapshot/topology.h"
 
 enum wire_type { WIRE_NUMBER, WIRE_TRUE, WIRE_BYTES, WIRE_STRUCTS, WIRE_TYPES };
 /* The encodings of a sample time. With the first two, an idle partition has the same bytes in every

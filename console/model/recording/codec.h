@@ -9,7 +9,7 @@
  * are nearly identical and compress well. Record contents and secrets are never stored. */
 #pragma once
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 /* Serializes the cluster snapshot `m` and appends it to `out`. model_freeze() must have been called
  * on `m`. */

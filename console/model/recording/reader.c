@@ -14,7 +14,7 @@
 #include "common/base/crc32c.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
-#include "console/model/state_directory.h"
+#include "console/base/state_directory.h"
 
 struct index_entry {
     int file;

@@ -10,7 +10,7 @@
  * contents, config listings and secrets are never stored. */
 #pragma once
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 enum {
     RECORDING_KEEP_MS = 3600000,

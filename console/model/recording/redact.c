@@ -3,9 +3,9 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
-#include "console/model/clients.h"
-#include "console/model/fields.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/fields.h"
+#include "console/model/snapshot/timeline.h"
 
 struct redactor {
     const struct model *original;

@@ -4,7 +4,7 @@
  * topic names are kept, and error messages are removed. */
 #pragma once
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 enum { REDACT_SALT_BYTES = 32 };
 

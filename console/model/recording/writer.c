@@ -14,8 +14,8 @@
 #include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
-#include "console/model/state_directory.h"
-#include "console/model/timeline.h"
+#include "console/base/state_directory.h"
+#include "console/model/snapshot/timeline.h"
 
 enum { CLUSTER_CHANGES_MAX = 16 };
 

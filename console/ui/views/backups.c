@@ -1,6 +1,6 @@
 /* The backups view: each topic's exposure, and the progress and result of its restore. */
-#include "console/model/backup.h"
-#include "console/model/group_causes.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/health/group_causes.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

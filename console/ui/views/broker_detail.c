@@ -1,7 +1,7 @@
 #include "console/ui/views/broker_detail.h"
 
-#include "console/model/broker_status.h"
-#include "console/model/freshness.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/freshness.h"
 #include "console/term/panel.h"
 
 enum { LABEL_CELLS = 10, VALUE_CELLS = 12, STATISTICS_LINES = 4, KAFKA_LINES = 2 };

@@ -1,6 +1,6 @@
-#include "console/model/broker_status.h"
-#include "console/model/freshness.h"
-#include "console/model/outage.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/prediction/outage.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

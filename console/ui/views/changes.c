@@ -2,7 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/change_history.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,8 +1,8 @@
 /* The failures view: what clients have failed to do in the last ten minutes, by broker. */
-#include "console/model/client_failures.h"
-#include "console/model/broker_status.h"
+#include "console/model/snapshot/client_failures.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/term/column.h"
-#include "console/model/health_conditions.h"
+#include "console/model/health/health_conditions.h"
 #include "console/ui/views/view.h"
 
 DEFINE_STYLE(style_state, struct model_client_failure,

@@ -1,9 +1,9 @@
 #include "console/ui/views/command_target.h"
 
 #include "console/cluster/registry_api.h"
-#include "console/model/command.h"
-#include "console/model/connect.h"
-#include "console/model/transactions.h"
+#include "console/model/text/command.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/transactions.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {

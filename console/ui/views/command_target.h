@@ -1,7 +1,7 @@
 /* Turns the arguments of a list or describe command into the view to print or open. */
 #pragma once
 
-#include "console/model/security_syntax.h"
+#include "console/model/text/security_syntax.h"
 #include "console/ui/views/view.h"
 
 struct command;

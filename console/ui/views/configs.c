@@ -1,7 +1,7 @@
 /* The configs view: the settings of one topic, broker or group, or a comparison across all brokers.
  * The loggers view shows a broker's log levels, which Kafka also treats as settings. */
 
-#include "console/model/config_value.h"
+#include "console/base/config_value.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,6 +1,6 @@
 /* The views of Kafka Connect: the connectors, one connector, its offsets, and the plug-ins. */
 #include "common/base/utf8.h"
-#include "console/model/connect.h"
+#include "console/model/snapshot/connect.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

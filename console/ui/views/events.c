@@ -1,8 +1,8 @@
 /* The events view lists the incidents in the nodes' histories and the changes that only the console
  * has seen, newest first. The incident view has the full text of one incident's events. */
 
-#include "console/model/time_format.h"
-#include "console/model/timeline.h"
+#include "console/base/time_format.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 
 struct cell;
 struct column;

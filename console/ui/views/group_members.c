@@ -1,8 +1,8 @@
 /* The members of one group, with their partitions or tasks. */
 
-#include "console/model/group_type.h"
-#include "console/model/topology.h"
-#include "console/model/totals.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/topology.h"
+#include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/ui/views/group_detail.h"
 #include "console/ui/views/view.h"

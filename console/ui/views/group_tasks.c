@@ -1,5 +1,5 @@
 /* The tasks of a streams group. A task has a row for each member that runs it or keeps a copy. */
-#include "console/model/topology.h"
+#include "console/model/snapshot/topology.h"
 #include "console/term/column.h"
 #include "console/ui/views/group_detail.h"
 #include "console/ui/views/view.h"

@@ -1,5 +1,5 @@
 /* The topology of a streams group: the topics of each subtopology, and whether they are usable. */
-#include "console/model/topology.h"
+#include "console/model/snapshot/topology.h"
 #include "console/term/column.h"
 #include "console/ui/views/group_detail.h"
 #include "console/ui/views/view.h"

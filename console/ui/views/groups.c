@@ -1,8 +1,8 @@
-#include "console/model/freshness.h"
-#include "console/model/group_causes.h"
-#include "console/model/group_rebalance.h"
-#include "console/model/group_type.h"
-#include "console/model/totals.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/health/group_causes.h"
+#include "console/model/text/group_rebalance.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,6 +1,6 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
-#include "console/model/healing.h"
-#include "console/model/meter.h"
+#include "console/model/snapshot/healing.h"
+#include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/short_names.h"
 #include "console/ui/views/view.h"

@@ -1,7 +1,7 @@
 /* The help view, generated from the key and command tables. Its first page has every key, and one
  * row for each other section. A filter searches all sections. */
 
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,7 +1,7 @@
 /* The links view: a matrix of the links between the nodes, above a table with the broken links
  * first. A matrix that does not fit shows the page that has the selected link. */
-#include "console/model/links.h"
-#include "console/model/broker_status.h"
+#include "console/model/snapshot/links.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/term/panel.h"
 #include "console/ui/views/view.h"
 

@@ -1,9 +1,9 @@
 /* The log-dirs view: size, free space, scrub progress, damage and state of each broker's log
  * directories. */
 
-#include "console/model/damage.h"
-#include "console/model/dir_contents.h"
-#include "console/model/meter.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/text/meter.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -3,7 +3,7 @@
 #include "console/ui/views/message_detail.h"
 
 #include "common/base/utf8.h"
-#include "console/model/time_format.h"
+#include "console/base/time_format.h"
 #include "console/records/partitioner.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"

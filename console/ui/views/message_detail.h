@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "console/records/format.h"
 #include "console/term/theme.h"
 

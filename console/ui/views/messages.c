@@ -1,7 +1,7 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
 
-#include "console/model/meter.h"
-#include "console/model/time_format.h"
+#include "console/model/text/meter.h"
+#include "console/base/time_format.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,8 +1,8 @@
 /* The overview's health panel. Warnings and critical problems stay at the top whatever is selected;
  * only the notices below them scroll. The frame counts every cause that is not shown. */
 
-#include "console/model/group_causes.h"
-#include "console/model/totals.h"
+#include "console/model/health/group_causes.h"
+#include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

@@ -2,8 +2,8 @@
  * arranges the panels, which overview_health.c, overview_busiest.c and overview_panels.c draw. */
 #pragma once
 
-#include "console/model/group_causes.h"
-#include "console/model/throughput.h"
+#include "console/model/health/group_causes.h"
+#include "console/model/snapshot/throughput.h"
 #include "console/ui/views/view.h"
 
 enum { OVERVIEW_TOTALS = 5, OVERVIEW_MIN_BROKERS = 5, OVERVIEW_MAX_RANKED = 32 };

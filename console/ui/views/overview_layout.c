@@ -1,7 +1,7 @@
 /* Divides the window among the overview's panels. */
 
 #include "console/ui/views/overview_internal.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/timeline.h"
 
 enum {
     WIDE_COLUMNS = 120,       /* The hot partition's panel fits beside the brokers. */

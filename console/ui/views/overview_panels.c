@@ -1,9 +1,9 @@
 /* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
 
-#include "console/model/freshness.h"
-#include "console/model/throughput.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/throughput.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

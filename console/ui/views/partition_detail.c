@@ -2,8 +2,8 @@
 
 #include "console/ui/views/partition_detail.h"
 
-#include "console/model/client_groups.h"
-#include "console/model/clients.h"
+#include "console/model/snapshot/client_groups.h"
+#include "console/model/snapshot/clients.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/replicas.h"

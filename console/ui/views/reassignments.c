@@ -1,9 +1,9 @@
 /* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
 
-#include "console/model/freshness.h"
-#include "console/model/healing.h"
-#include "console/model/meter.h"
-#include "console/model/tiering.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/healing.h"
+#include "console/model/text/meter.h"
+#include "console/model/snapshot/tiering.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,8 +1,8 @@
 #include "console/ui/views/replicas.h"
 
-#include "console/model/broker_status.h"
-#include "console/model/freshness.h"
-#include "console/model/shared_topics.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/shared_topics.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/short_names.h"

@@ -1,8 +1,8 @@
 /* The views of the Security tab: users, ACLs, quotas and the explanation of a request. */
 #pragma once
 
-#include "console/model/acl_explanation.h"
-#include "console/model/security_syntax.h"
+#include "console/model/text/acl_explanation.h"
+#include "console/model/text/security_syntax.h"
 #include "console/ui/views/view.h"
 
 /* The members of view_ops that all views of the tab share. */

@@ -2,7 +2,7 @@
  * shares with them. Each result has at most `cells` cells, is sanitized, and is not padded. */
 #pragma once
 
-#include "console/model/clients.h"
+#include "console/model/snapshot/clients.h"
 #include "console/term/panel.h"
 
 char *short_names_topic(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);

@@ -1,6 +1,6 @@
 /* The views of a schema registry: subjects, versions, one version's text, a diff and a check. */
 #include "console/cluster/registry_api.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

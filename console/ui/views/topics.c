@@ -1,8 +1,8 @@
-#include "console/model/backup.h"
-#include "console/model/connect.h"
-#include "console/model/freshness.h"
-#include "console/model/tiering.h"
-#include "console/model/totals.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/tiering.h"
+#include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,6 +1,6 @@
 /* The list of transactions, and the partitions of one transaction. */
-#include "console/model/freshness.h"
-#include "console/model/transactions.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/snapshot/transactions.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

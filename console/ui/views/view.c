@@ -2,7 +2,7 @@
 
 #include "console/actions/journal/change_history.h"
 #include "console/cluster/registry_api.h"
-#include "console/model/transactions.h"
+#include "console/model/snapshot/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
 #define X(id, ops) [id] = &ops,

@@ -4,7 +4,7 @@
  * filter and sort order, which are preserved while another view covers it. Views do no I/O. */
 #pragma once
 
-#include "console/model/clients.h"
+#include "console/model/snapshot/clients.h"
 #include "console/records/format.h"
 #include "console/records/key_sample.h"
 #include "console/records/record_list.h"

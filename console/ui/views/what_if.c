@@ -1,6 +1,6 @@
 /* The what-if view: one row for each partition, group and transactional id that the loss of a rack
  * or of some nodes would affect. */
-#include "console/model/outage_report.h"
+#include "console/model/prediction/outage_report.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -7,7 +7,7 @@
 #include <wchar.h>
 
 #include "common/base/assert.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 
 static char style_code(const cchar_t *cell)
 {

@@ -3,7 +3,7 @@
 
 #include <stdbool.h>
 
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 
 /* Freezes the clock at Unix time `ms`. Afterwards only clock_advance() advances it. */
 void clock_freeze(int64_t ms);

@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/net/net.h"
 #include "common/wire/messages/describe_configs.h"
-#include "console/model/clock.h"
+#include "console/base/clock.h"
 #include "tests/console/mock/handlers.h"
 
 enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 128 };

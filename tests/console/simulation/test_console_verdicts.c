@@ -16,8 +16,8 @@
 #include "console/app/commands.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/session.h"
-#include "console/model/causes.h"
-#include "console/model/freshness.h"
+#include "console/model/text/causes.h"
+#include "console/model/snapshot/freshness.h"
 #include "tests/console/simulation/environment.h"
 
 enum {

@@ -1,5 +1,5 @@
 #include "console/actions/engine/partition_requests.h"
-#include "console/model/command.h"
+#include "console/model/text/command.h"
 #include "tests/unit/console/action_fixture.h"
 #include "console/actions/engine/broker_load.h"
 

@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/group_type.h"
-#include "console/model/topology.h"
+#include "console/model/snapshot/group_type.h"
+#include "console/model/snapshot/topology.h"
 
 const struct cluster_state defaults = {
     .read_ms = BEFORE_MS, .topics = 2, .partitions = 2, .start = 10};

@@ -12,7 +12,7 @@
 
 #include "console/app/command_table.h"
 #include "console/term/screen.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

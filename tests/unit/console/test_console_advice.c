@@ -8,8 +8,8 @@
 #include "console/actions/journal/journal.h"
 #include "console/actions/journal/journal_notices.h"
 #include "console/actions/kinds/kinds.h"
-#include "console/model/advice.h"
-#include "console/model/causes.h"
+#include "console/base/advice.h"
+#include "console/model/text/causes.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

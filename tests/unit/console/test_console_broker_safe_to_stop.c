@@ -8,8 +8,8 @@
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-#include "console/model/freshness.h"
-#include "console/model/outage.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/prediction/outage.h"
 
 static void test_impact_of_stopping_a_broker(void **state)
 {

@@ -11,10 +11,10 @@
 #include "common/wire/node_conditions.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/statistics.h"
-#include "console/model/broker_pauses.h"
-#include "console/model/broker_status.h"
-#include "console/model/causes.h"
-#include "console/model/healing.h"
+#include "console/model/health/broker_pauses.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/text/causes.h"
+#include "console/model/snapshot/healing.h"
 #include "console/model/recording/codec.h"
 
 enum { BROKERS = 3, START_MS = 1000000 };

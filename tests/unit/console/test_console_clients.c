@@ -10,7 +10,7 @@
 #include "common/base/mem.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/client_tracker.h"
-#include "console/model/broker_status.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/connector_secrets.h"
+#include "console/model/text/connector_secrets.h"
 
 #define RANDOM           "f4k3F4K3f4k3F4K3f4k3F4K3"
 #define PEM(label, body) "-----BEGIN " label "-----" body "-----END " label "-----"

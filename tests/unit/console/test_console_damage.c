@@ -9,8 +9,8 @@
 #include "console/actions/engine/action.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/damage.h"
-#include "console/model/gaps.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/text/gaps.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 

@@ -9,7 +9,7 @@
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
-#include "console/model/registry.h"
+#include "console/model/snapshot/registry.h"
 #include "console/ui/views/view.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {

@@ -6,9 +6,9 @@
 #include <cmocka.h>
 
 #include "console/actions/journal/journal.h"
-#include "console/model/connect.h"
-#include "console/model/timeline.h"
-#include "console/model/name_match.h"
+#include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/timeline.h"
+#include "console/model/text/name_match.h"
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
 

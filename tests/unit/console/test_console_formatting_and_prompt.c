@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 #include "console/app/csv_output.h"
-#include "console/model/json_strings.h"
+#include "console/base/json_strings.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/model/meter.h"
+#include "console/model/text/meter.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -7,11 +7,11 @@
 #include <cmocka.h>
 
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-#include "console/model/causes.h"
-#include "console/model/freshness.h"
-#include "console/model/outage.h"
-#include "console/model/throughput.h"
-#include "console/model/totals.h"
+#include "console/model/text/causes.h"
+#include "console/model/snapshot/freshness.h"
+#include "console/model/prediction/outage.h"
+#include "console/model/snapshot/throughput.h"
+#include "console/model/snapshot/totals.h"
 
 static void test_model_order_and_search(void **state)
 {

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "console/cluster/config/client_config.h"
-#include "console/model/text_format.h"
+#include "console/base/text_format.h"
 #include "console/records/jq_filter.h"
 
 /* `expected` is "match", "no match", the projection or the error, followed by any warning. */

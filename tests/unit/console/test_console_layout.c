@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/lag_history.h"
+#include "console/model/snapshot/lag_history.h"
 #include "tests/unit/console/screen_fixture.h"
 
 static void show_draft(struct model *draft)

@@ -6,7 +6,7 @@
 #include "console/app/command_table.h"
 #include "console/app/commands.h"
 #include "console/app/options.h"
-#include "console/model/units.h"
+#include "console/base/units.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

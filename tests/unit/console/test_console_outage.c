@@ -11,12 +11,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "console/model/broker_status.h"
-#include "console/model/client_failures.h"
-#include "console/model/clients.h"
-#include "console/model/fields.h"
-#include "console/model/links.h"
-#include "console/model/outage_report.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/client_failures.h"
+#include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/fields.h"
+#include "console/model/snapshot/links.h"
+#include "console/model/prediction/outage_report.h"
 #include "console/restart/restart_command.h"
 
 enum { NOW_MS = 1000000 };

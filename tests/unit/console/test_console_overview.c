@@ -6,8 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/causes.h"
-#include "console/model/clients.h"
+#include "console/model/text/causes.h"
+#include "console/model/snapshot/clients.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "console/ui/views/short_names.h"

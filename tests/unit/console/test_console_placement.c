@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/planning.h"
+#include "console/model/prediction/planning.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 

@@ -8,8 +8,8 @@
 
 #include "console/model/change_events.h"
 #include "console/model/rate_and_lag_trends.h"
-#include "console/model/time_series.h"
-#include "console/model/timeline.h"
+#include "console/base/time_series.h"
+#include "console/model/snapshot/timeline.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { TICK_MS = 2000 };

@@ -15,10 +15,10 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
-#include "console/model/shared_topics.h"
+#include "console/model/snapshot/shared_topics.h"
 #include "console/model/recording/recording.h"
 #include "console/app/json_output.h"
-#include "console/model/timeline.h"
+#include "console/model/snapshot/timeline.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

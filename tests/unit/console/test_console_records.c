@@ -9,8 +9,8 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
-#include "console/model/model.h"
-#include "console/model/time_format.h"
+#include "console/model/snapshot/model.h"
+#include "console/base/time_format.h"
 #include "console/records/batch_reader.h"
 #include "console/records/format.h"
 #include "console/records/record_list.h"

@@ -9,8 +9,8 @@
 
 #include "console/actions/journal/journal.h"
 #include "console/term/screen.h"
-#include "console/model/causes.h"
-#include "console/model/links.h"
+#include "console/model/text/causes.h"
+#include "console/model/snapshot/links.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/model.h"
+#include "console/model/snapshot/model.h"
 #include "console/term/column_layout.h"
 #include "console/term/table.h"
 #include "console/term/name_set.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "console/model/timeline.h"
+#include "console/model/snapshot/timeline.h"
 
 #define AT(seconds) (INT64_C(1798686720000) + INT64_C(1000) * (seconds)) /* From 03:12 UTC. */
 

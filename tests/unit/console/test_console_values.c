@@ -9,9 +9,9 @@
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
-#include "console/model/clients.h"
+#include "console/model/snapshot/clients.h"
 #include "console/model/recording/codec.h"
-#include "console/model/totals.h"
+#include "console/model/snapshot/totals.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_totals_inherit_from_their_parts(void **state)

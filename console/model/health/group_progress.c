@@ -1,0 +1,518 @@
+/* Consumers commit periodically, so even a healthy group's lag rises between commits and its
+ * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
+ * time without a commit is compared with the group's own commit interval. */
+#include "console/model/snapshot/group_obstacle.h"
+#include "console/model/health/group_progress.h"
+#include "console/model/snapshot/group_type.h"
+
+enum {
+    HALF_WINDOW_MS = 15000,
+    MIN_RATE_MS = 500,
+    REWOUND_MS = 30000,
+    IDLE_MS = 600000,
+    RELIABLE_SAMPLES = 2,
+    CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
+    /* Otherwise commits must be compared over this time. Between two bursts, the lag of even a slow
+       consumer shrinks, so those take longer. */
+    TREND_MS = 8000,
+    BURST_TREND_MS = 60000,
+    BURST_GAP_MS = 3000,
+    /* A growing lag is reported from this age of the next record on. A burst may take longer. */
+    BEHIND_MS = 10000,
+    BURST_BEHIND_MS = 15000,
+    /* A consumer with nothing to read may not commit, so the time between two commits can exceed
+     * its interval. These limit what such a time counts for, if the console saw it and if a broker
+     * reports it. */
+    MAX_IDLE_INTERVAL_MS = GROUP_DEFAULT_STALL_MS * 2 / 5,
+    MAX_REPORTED_INTERVAL_MS = 600000
+};
+
+/* The sample of one partition, and the sample before it. */
+struct step {
+    const struct model_group *group;
+    struct model_offset *offset;
+    const struct model_offset *previous; /* NULL if there is none. */
+    int64_t now_ms;
+    int64_t previous_ms;
+};
+
+static bool is_sampled(const struct model_offset *o)
+{
+    return model_known(o->committed) && model_known(o->lag);
+}
+
+/* A share group has no start offset until it fetches, and then starts where its configs say. */
+static bool is_uncommitted(const struct model_group *g, const struct model_offset *o)
+{
+    return o->committed == MODEL_NONE && o->member >= 0 && !group_type_of(g)->has_share_state &&
+           (!model_known(o->end_offset) || o->end_offset > MAX(o->log_start_offset, 0));
+}
+
+static void add_position(struct commit_history *h, struct commit_position position)
+{
+    if (h->latest.at_ms == 0) {
+        h->oldest = h->middle = position;
+    } else if (position.at_ms - h->middle.at_ms >= HALF_WINDOW_MS) {
+        h->oldest = h->middle;
+        h->middle = position;
+    }
+    h->latest = position;
+}
+
+static struct commit_history begin_history(const struct model_offset *o, int64_t at_ms)
+{
+    struct commit_history h = {
+        .first_ms = at_ms, .oldest.lag = o->lag, .end_offset = o->end_offset, .written_ms = at_ms};
+    if (o->commit_ms > 0) {
+        h.commit_ms = MIN(o->commit_ms, at_ms);
+    }
+    if (o->commit_interval_ms > 0) {
+        h.interval_ms = MIN(o->commit_interval_ms, MAX_REPORTED_INTERVAL_MS);
+        h.last_gap_ms = o->commit_interval_ms;
+        h.interval_samples = RELIABLE_SAMPLES;
+    }
+    if (o->lag == 0) {
+        h.caught_up_ms = at_ms;
+        h.has_trend = true;
+        add_position(&h, (struct commit_position){at_ms, o->committed, 0});
+    } else {
+        h.waiting_since_ms = h.lag_since_ms = at_ms;
+        h.unseen_commit_ms = h.commit_ms;
+    }
+    return h;
+}
+
+/* The estimate rises at once and falls slowly, because a rebalance causes an early commit. A long
+ * wait counts only if it recurs: a single one is a stall or a stop, which a commit or a reset has
+ * ended. That includes the interval that a broker reported at the start. */
+static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t reported_ms)
+{
+    int64_t waited_ms = h->waiting_since_ms == 0 ? 0 : commit_ms - h->waiting_since_ms;
+    int64_t gap_ms = h->commit_ms == 0 ? 0 : commit_ms - h->commit_ms;
+    bool recurs =
+        gap_ms > 0 && MAX(gap_ms, h->last_gap_ms) - MIN(gap_ms, h->last_gap_ms) <= gap_ms / 8;
+    h->last_gap_ms = gap_ms;
+    if (!recurs) {
+        waited_ms = MIN(waited_ms, MAX_IDLE_INTERVAL_MS);
+        h->interval_ms =
+            h->has_committed ? h->interval_ms : MIN(h->interval_ms, MAX_IDLE_INTERVAL_MS);
+    }
+    gap_ms = MIN(gap_ms, MAX_IDLE_INTERVAL_MS);
+    bool is_reported = reported_ms > 0;
+    gap_ms = is_reported ? MIN(gap_ms, reported_ms) : gap_ms;
+    h->interval_ms = MAX(MAX(waited_ms, gap_ms), h->interval_ms * 3 / 4);
+    if (h->commit_ms != 0) {
+        h->interval_samples = is_reported ? RELIABLE_SAMPLES
+                                          : (uint8_t)MIN(h->interval_samples + 1, RELIABLE_SAMPLES);
+    }
+}
+
+/* Compares the lag after a commit, which was from `least` to the sampled lag, with earlier ones. */
+static void update_trend(struct commit_history *h, const struct step *s, int64_t least)
+{
+    const struct model_offset *o = s->offset;
+    bool has_position = h->latest.at_ms != 0;
+    int64_t baseline = has_position ? MIN(h->oldest.lag, h->latest.lag) : h->oldest.lag;
+    bool is_current = least <= 0 || (model_known(o->lag_ms) && o->lag_ms < CURRENT_MS);
+    bool was_behind = h->caught_up_ms < MAX(h->oldest.at_ms, h->first_ms) ||
+                      s->now_ms - h->caught_up_ms > 2 * HALF_WINDOW_MS;
+    bool is_late =
+        !model_known(o->lag_ms) || o->lag_ms >= (h->has_bursts ? BURST_BEHIND_MS : BEHIND_MS);
+    /* A burst between the two polls hides growth from `least`, but not from the peak. */
+    if (!h->falls_behind || o->lag > h->peak_lag) {
+        h->peak_lag = o->lag;
+        h->fell_ms = s->now_ms;
+    }
+    if (was_behind && is_late && least > baseline && o->lag >= h->least_lag &&
+        (has_position || !h->has_bursts)) {
+        h->recovery_lag =
+            h->falls_behind && s->now_ms - h->fell_ms < HALF_WINDOW_MS ? h->recovery_lag : baseline;
+        h->falls_behind = true;
+        h->fell_ms = s->now_ms;
+    } else if (is_current || (!h->has_bursts && o->lag <= h->recovery_lag) ||
+               (s->now_ms - h->fell_ms >= BURST_TREND_MS && o->lag <= h->oldest.lag)) {
+        h->falls_behind = false;
+    }
+    h->has_trend = h->has_trend || is_current ||
+                   (has_position && s->now_ms - h->oldest.at_ms >= TREND_MS &&
+                    (!h->has_bursts || s->now_ms - h->first_ms >= BURST_TREND_MS));
+    /* Between distant samples, as from a coordinator that keeps failing, `least` hides growth. */
+    if (s->now_ms - s->previous_ms >= TREND_MS && !is_current && is_late &&
+        o->lag > MAX(h->oldest.lag, h->latest.lag)) {
+        h->has_trend = false;
+    }
+    h->tolerated_ms =
+        is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
+    if (!is_current && (h->has_stalled || o->committed - h->latest.offset < h->latest.lag)) {
+        h->backlog_commit_ms = s->now_ms;
+    }
+}
+
+static void add_commit(struct commit_history *h, const struct step *s)
+{
+    const struct model_offset *o = s->offset;
+    bool is_timed = o->commit_ms > s->previous_ms && o->commit_ms <= s->now_ms;
+    int64_t commit_ms = is_timed ? o->commit_ms : s->now_ms;
+    int64_t consumed = o->committed - s->previous->committed;
+    /* The commit happened between two polls, and left a lag from `least` to o->lag. */
+    int64_t least = s->previous->lag - MAX(consumed, 0);
+    if (consumed < 0) {
+        h->rewound_ms = s->now_ms;
+        h->latest.at_ms = 0;
+        h->falls_behind = h->has_trend = false;
+    } else {
+        learn_interval(h, commit_ms, o->commit_interval_ms);
+        h->caught_up_ms = least <= 0 ? s->now_ms : h->caught_up_ms;
+        update_trend(h, s, least);
+    }
+    h->least_lag = least;
+    h->has_committed = true;
+    h->has_stalled = false;
+    h->commit_ms = h->waiting_since_ms = h->lag_since_ms = commit_ms;
+    h->unseen_commit_ms = 0;
+    add_position(h, (struct commit_position){commit_ms, o->committed, o->lag});
+}
+
+static void add_sample(struct commit_history *h, const struct step *s)
+{
+    const struct model_offset *o = s->offset;
+    h->written_ms = o->end_offset > h->end_offset ? s->now_ms : h->written_ms;
+    h->end_offset = o->end_offset;
+    h->has_bursts = h->has_bursts || s->now_ms - h->written_ms >= BURST_GAP_MS;
+    if (o->committed != s->previous->committed) {
+        add_commit(h, s);
+    } else if (o->lag == 0) {
+        add_position(h, (struct commit_position){s->now_ms, o->committed, 0});
+    } else if (o->lag > s->previous->lag) {
+        h->lag_grew_ms = s->now_ms;
+    }
+    /* A stuck consumer may keep committing the same offset, so only the record's age counts. */
+    if (h->unseen_commit_ms != 0 && o->commit_ms > s->previous_ms) {
+        h->unseen_commit_ms = 1;
+    }
+    if (o->lag == 0) {
+        h->caught_up_ms = s->now_ms;
+        h->falls_behind = h->has_stalled = false;
+        h->has_trend = true;
+        h->waiting_since_ms = h->lag_since_ms = h->unseen_commit_ms = 0;
+    }
+}
+
+/* A consumer is not to blame for the time before it was assigned the partition, or for an outage.
+ * An outage does not explain a stall that began before it. */
+static void excuse_wait(struct commit_history *h, const struct step *s)
+{
+    int64_t until_ms = h->has_stalled ? 0 : s->group->outage_ms;
+    if (s->previous != NULL && s->previous->progress == MODEL_STOPPED &&
+        (s->offset->member >= 0 || model_group_is_rebalancing(s->group))) {
+        until_ms = s->now_ms;
+        h->has_stalled = false;
+    }
+    if (h->waiting_since_ms != 0 && until_ms >= h->waiting_since_ms) {
+        h->waiting_since_ms = MIN(until_ms, s->now_ms);
+        h->unseen_commit_ms = 0;
+    }
+}
+
+/* Leaves offset->history NULL if the partition is idle or the snapshot is full. */
+static void update_history(struct model *draft, const struct step *s, bool restarts)
+{
+    struct model_offset *o = s->offset;
+    const struct model_offset *previous = restarts ? NULL : s->previous;
+    /* The lag is unknown for a moment whenever the partition's leader changes. */
+    bool resumes =
+        !restarts && o->history != NULL && o->history->committed == o->committed && o->lag > 0;
+    const struct commit_history *old = previous != NULL ? previous->history
+                                       : resumes        ? o->history
+                                                        : NULL;
+    bool is_idle = o->lag == 0 && (previous == NULL ||
+                                   (previous->lag == 0 && previous->committed == o->committed));
+    if ((is_idle && (old == NULL || s->now_ms - MAX(old->commit_ms, old->first_ms) > IDLE_MS)) ||
+        (o->history == NULL && draft->arena.used_bytes > draft->max_bytes)) {
+        o->history = NULL;
+        return;
+    }
+    struct commit_history h = old != NULL        ? *old
+                              : previous != NULL ? begin_history(previous, s->previous_ms)
+                                                 : begin_history(o, s->now_ms);
+    if (previous != NULL) {
+        add_sample(&h, s);
+    }
+    h.committed = o->committed;
+    if (o->lag > 0 && h.waiting_since_ms == 0) {
+        h.waiting_since_ms = h.lag_since_ms = s->now_ms;
+    }
+    excuse_wait(&h, s);
+    o->history = o->history != NULL ? o->history : arena_alloc(&draft->arena, sizeof h);
+    *o->history = h;
+}
+
+static int64_t stall_limit_ms(const struct model_group *g, const struct commit_history *h)
+{
+    bool is_reliable = h->interval_samples == RELIABLE_SAMPLES;
+    int64_t limit_ms = MAX(h->interval_ms, is_reliable ? 0 : g->commit_interval_ms) * 5 / 2;
+    return MAX(limit_ms, is_reliable || g->commit_interval_ms > 0 ? GROUP_MIN_STALL_MS
+                                                                  : GROUP_DEFAULT_STALL_MS);
+}
+
+/* Returns how long the partition has had lag and no commit. The wait began before the observation
+ * only if both the last commit and the next record are older. */
+static int64_t waiting_ms_of(const struct model_offset *o, int64_t now_ms)
+{
+    const struct commit_history *h = o->history;
+    int64_t seen_ms = h->waiting_since_ms == 0 ? 0 : now_ms - h->waiting_since_ms;
+    int64_t unseen_ms = h->unseen_commit_ms == 0 ? 0 : MIN(now_ms - h->unseen_commit_ms, o->lag_ms);
+    return MAX(seen_ms, unseen_ms);
+}
+
+/* A wait that is excused, or that only an unconfirmed interval allows, is no sign of health. The
+ * age of the next record counts too, because a consumer commits once more after it gets stuck. */
+static bool is_overdue(const struct model_offset *o, int64_t now_ms, int64_t limit_ms)
+{
+    int64_t waited_ms = now_ms - o->history->lag_since_ms;
+    limit_ms = o->history->has_committed ? limit_ms : MIN(limit_ms, GROUP_DEFAULT_STALL_MS);
+    return waited_ms >= (o->lag_ms >= limit_ms ? limit_ms / 2 : limit_ms);
+}
+
+/* A consumer that assigns partitions itself is not a member, so only its commits reveal it. Returns
+ * true if its next commit is not overdue. The gap before a single commit may be that of a reset. */
+static bool expects_commit(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t since_ms = h->unseen_commit_ms != 0 ? h->unseen_commit_ms : h->waiting_since_ms;
+    /* The history lacks the reported interval if its first sample came from Kafka's APIs. */
+    int64_t interval_ms = MAX(h->interval_ms, o->commit_interval_ms);
+    int64_t limit_ms = MIN(MAX(interval_ms * 5 / 2, GROUP_MIN_OBSERVED_MS), GROUP_DEFAULT_STALL_MS);
+    return g->is_simple && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
+}
+
+/* Evaluates a partition that has lag and a history. */
+static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t now_ms = g->offsets_read_ms;
+    int64_t limit_ms = stall_limit_ms(g, h);
+    bool is_committing =
+        h->has_committed && h->rewound_ms < h->commit_ms && now_ms - h->commit_ms < limit_ms;
+    bool was_active = h->has_committed || h->caught_up_ms != 0;
+    if (h->rewound_ms != 0 && now_ms - h->rewound_ms <= REWOUND_MS) {
+        return MODEL_REWOUND;
+    }
+    if (o->member < 0 && !is_committing && !expects_commit(g, o) &&
+        g->members_state == MODEL_READ && !model_group_is_rebalancing(g)) {
+        return MODEL_STOPPED;
+    }
+    if (now_ms - h->first_ms < GROUP_MIN_OBSERVED_MS) {
+        return h->caught_up_ms != 0 ? MODEL_KEEPS_UP : MODEL_PROGRESS_UNKNOWN;
+    }
+    if (model_at_open_transaction(o) &&
+        now_ms - h->waiting_since_ms >= (was_active ? GROUP_MIN_STALL_MS : GROUP_MIN_OBSERVED_MS)) {
+        return MODEL_BLOCKED;
+    }
+    if (!h->has_stalled && waiting_ms_of(o, now_ms) < MAX(limit_ms, h->tolerated_ms)) {
+        return h->falls_behind                                    ? MODEL_FALLS_BEHIND
+               : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
+                                                                  : MODEL_PROGRESS_UNKNOWN;
+    }
+    /* Without access to the log, one unread record cannot be told from a transaction marker. */
+    bool unreadable = model_backlog_of(o)->record_ms == MODEL_DENIED;
+    return o->lag == 1 && unreadable      ? MODEL_PROGRESS_UNKNOWN
+           : model_at_open_transaction(o) ? MODEL_BLOCKED
+                                          : MODEL_STALLED;
+}
+
+static enum model_progress evaluate(const struct model_group *g, const struct model_offset *o)
+{
+    /* A high watermark that was read after the committed offset cannot normally be below it. */
+    if (model_known(o->end_offset) && o->committed > o->end_offset) {
+        return o->ends_read_ms >= g->offsets_read_ms ? MODEL_BEYOND_END : MODEL_PROGRESS_UNKNOWN;
+    }
+    if (model_below_log_start(o) && !group_type_of(g)->has_share_state) {
+        return MODEL_BELOW_START;
+    }
+    return o->lag == 0          ? MODEL_KEEPS_UP
+           : o->history == NULL ? MODEL_PROGRESS_UNKNOWN
+                                : evaluate_lag(g, o);
+}
+
+/* A rate needs two positions. One commit says nothing about the time in which it was consumed. */
+static int64_t rate_milli_of(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t now_ms = g->offsets_read_ms;
+    bool has_stopped = o->progress == MODEL_STOPPED || o->progress == MODEL_BLOCKED ||
+                       waiting_ms_of(o, now_ms) >= stall_limit_ms(g, h);
+    if (has_stopped && now_ms - h->first_ms >= GROUP_MIN_OBSERVED_MS) {
+        return 0;
+    }
+    int64_t span_ms = h->latest.at_ms - h->oldest.at_ms;
+    if (span_ms < MIN_RATE_MS || (!h->has_committed && o->lag > 0)) {
+        return MODEL_UNKNOWN;
+    }
+    return model_from_double((double)(h->latest.offset - h->oldest.offset) * 1e6 / (double)span_ms +
+                             0.5);
+}
+
+/* Both arrays are sorted and usually have the same partitions. */
+static const struct model_offset *previous_offset(const struct model_group *previous, int index,
+                                                  const struct model_offset *o)
+{
+    if (previous == NULL || previous->offsets_read_ms == 0) {
+        return NULL;
+    }
+    const struct model_offset *same =
+        index < previous->offset_count ? &previous->offsets[index] : NULL;
+    if (same == NULL || same->partition != o->partition || strcmp(same->topic, o->topic) != 0) {
+        same = model_find_offset(previous, previous->offset_count, o->topic, o->partition);
+    }
+    return same != NULL && is_sampled(same) ? same : NULL;
+}
+
+static void update_histories(struct model *draft, struct model_group *g,
+                             const struct model_group *previous)
+{
+    /* The commits of a group's last member must not be taken for those of a consumer that assigns
+     * partitions itself. */
+    bool has_emptied = previous != NULL && previous->member_count > 0 && g->member_count == 0 &&
+                       g->members_state == MODEL_READ;
+    g->commit_interval_ms = 0;
+    for (int i = 0; i < g->offset_count; i++) {
+        struct model_offset *o = &g->offsets[i];
+        const struct step s = {g, o, previous_offset(previous, i, o), g->offsets_read_ms,
+                               previous == NULL ? 0 : previous->offsets_read_ms};
+        if (is_sampled(o)) {
+            update_history(draft, &s, has_emptied);
+        }
+        if (o->history != NULL && o->history->interval_samples == RELIABLE_SAMPLES) {
+            g->commit_interval_ms = MAX(g->commit_interval_ms, o->history->interval_ms);
+        }
+        bool is_idle = o->lag == 0 && s.previous != NULL && s.previous->committed == o->committed &&
+                       (s.now_ms > s.previous_ms || s.previous->rate_milli == 0);
+        o->rate_milli = is_idle ? 0 : MODEL_UNKNOWN;
+    }
+}
+
+/* Evaluates a partition without a commit. Its consumer may have started at the end of the log, so
+ * only records that arrive later prove a stall. */
+static enum model_progress evaluate_uncommitted(struct model *draft, const struct model_group *g,
+                                                struct model_offset *o,
+                                                const struct model_group *previous)
+{
+    const struct model_offset *old =
+        previous == NULL
+            ? NULL
+            : model_find_offset(previous, previous->offset_count, o->topic, o->partition);
+    struct commit_history h = {.committed = MODEL_NONE, .first_ms = g->offsets_read_ms};
+    if (draft->arena.used_bytes > draft->max_bytes) {
+        return MODEL_PROGRESS_UNKNOWN;
+    }
+    if (old != NULL && old->committed == MODEL_NONE) {
+        h = old->history != NULL ? *old->history : h;
+        if (h.waiting_since_ms == 0 && model_known(old->end_offset) &&
+            o->end_offset > old->end_offset) {
+            h.waiting_since_ms = g->offsets_read_ms;
+        }
+    }
+    excuse_wait(&h, &(struct step){.group = g, .offset = o, .now_ms = g->offsets_read_ms});
+    o->history = arena_dup(&draft->arena, &h, sizeof h);
+    return h.has_stalled || waiting_ms_of(o, g->offsets_read_ms) >= stall_limit_ms(g, &h)
+               ? MODEL_STALLED
+               : MODEL_PROGRESS_UNKNOWN;
+}
+
+/* A slow member works through one partition's backlog while its other partitions wait. */
+static void excuse_busy_members(struct model_group *g)
+{
+    AUTO_FREE bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->member >= 0 && o->member < g->member_count && o->history != NULL &&
+            o->progress != MODEL_STALLED &&
+            g->offsets_read_ms - o->history->backlog_commit_ms < stall_limit_ms(g, o->history)) {
+            is_busy[o->member] = true;
+        }
+    }
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        if (o->progress == MODEL_STALLED && o->member >= 0 && o->member < g->member_count &&
+            is_busy[o->member]) {
+            o->progress = MODEL_FALLS_BEHIND;
+        }
+    }
+}
+
+static void sum_offsets(struct model_group *g)
+{
+    /* Only the members reveal the partitions that have no commit. */
+    bool all_statuses = g->members_state == MODEL_READ || g->members_state == MODEL_UNAUTHORIZED;
+    bool all_rates = true;
+    g->rate_milli = MODEL_UNKNOWN;
+    g->progress = MODEL_PROGRESS_UNKNOWN;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        g->progress = MAX(g->progress, o->progress);
+        g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
+        all_statuses = all_statuses && !is_uncommitted(g, o);
+        if (o->committed != MODEL_NONE) {
+            all_statuses = all_statuses && o->progress != MODEL_PROGRESS_UNKNOWN;
+            all_rates = all_rates && (model_known(o->rate_milli) || o->progress == MODEL_STOPPED);
+        }
+    }
+    g->rate_milli = all_rates ? g->rate_milli : MODEL_UNKNOWN;
+    if (g->progress == MODEL_KEEPS_UP && (!all_statuses || g->unassigned_records != 0)) {
+        g->progress = MODEL_PROGRESS_UNKNOWN;
+    }
+}
+
+/* An old backlog without a commit is either a stall or a slow committer that is catching up. */
+static void find_longest_wait(struct model_group *g)
+{
+    int64_t now_ms = g->offsets_read_ms;
+    g->waiting_ms = 0;
+    g->may_be_stalled = false;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->history != NULL && o->progress == g->progress &&
+            now_ms - o->history->first_ms >= GROUP_MIN_OBSERVED_MS) {
+            g->waiting_ms = MAX(g->waiting_ms, waiting_ms_of(o, now_ms));
+            g->may_be_stalled =
+                g->may_be_stalled ||
+                (o->progress == MODEL_PROGRESS_UNKNOWN && !o->history->has_committed &&
+                 now_ms - o->history->waiting_since_ms >= GROUP_MIN_OBSERVED_MS && o->lag > 0 &&
+                 o->lag_ms > stall_limit_ms(g, o->history));
+        }
+    }
+}
+
+void group_progress_update(struct model *draft, struct model_group *g,
+                           const struct model_group *previous)
+{
+    update_histories(draft, g, previous);
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+        o->progress = is_sampled(o)          ? evaluate(g, o)
+                      : is_uncommitted(g, o) ? evaluate_uncommitted(draft, g, o, previous)
+                                             : MODEL_PROGRESS_UNKNOWN;
+        if (o->progress == MODEL_STALLED) {
+            o->history->has_stalled = true;
+        }
+        o->rate_milli = o->history != NULL && is_sampled(o) ? rate_milli_of(g, o) : o->rate_milli;
+    }
+    excuse_busy_members(g);
+    sum_offsets(g);
+    group_obstacle_update(draft, g);
+    find_longest_wait(g);
+}
+
+const struct model_offset *group_find_uncommitted(const struct model_group *g)
+{
+    return ARRAY_FIND(offset, g->offsets, g->offset_count,
+                      is_uncommitted(g, offset) && model_known(offset->end_offset));
+}
+
+bool group_has_unconsumed_writes(const struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct commit_history *h = g->offsets[i].history;
+        if (g->offsets[i].progress == MODEL_STOPPED && h != NULL && h->lag_grew_ms != 0 &&
+            g->offsets_read_ms - h->lag_grew_ms <= IDLE_MS) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,335 @@
+/* Some events begin a fault, such as a fenced broker, and others end it. The end of a fault joins
+ * the incident of its beginning, however late it comes. Any other event joins the latest incident
+ * if it follows soon enough, except that a new problem after a full recovery begins a new incident.
+ * A change or a client's problem joins only its own repetitions.
+ */
+#include "console/model/health/incidents.h"
+
+#include "console/base/time_format.h"
+#include "console/model/snapshot/timeline.h"
+
+enum {
+    OPEN_GAP_MS = 90000, /* The longest pause within an incident while one of its faults lasts. */
+    GAP_MS = 15000,      /* The same at other times. */
+    MAX_FAULTS = 1024,   /* Beyond this, the oldest fault never ends. */
+    REPEAT_WINDOW = 64,  /* The number of recent incidents that a repetition can join. */
+    MAX_NAMED = 3
+};
+
+enum fault_type { FAULT_NONE, FAULT_PROCESS, FAULT_FENCED, FAULT_ISR, FAULT_QUORUM, FAULT_LINK };
+enum role { ROLE_JOINS, ROLE_BEGINS, ROLE_CONTINUES, ROLE_ENDS, ROLE_ALONE };
+enum wording {
+    WORDING_NONE,
+    WORDING_NODES, /* The nodes that no earlier clause names, and the phrase. */
+    WORDING_COUNT, /* The total count, the noun and the phrase. */
+    WORDING_QUORUM,
+    WORDING_TEXT /* The text of the first event. */
+};
+
+/* A summary has its clauses in this order. The last row is for all other kinds. */
+static const struct rule {
+    enum history_kind kind;
+    enum role role;
+    enum fault_type fault;
+    enum wording wording;
+    const char *phrase;
+    const char *noun;
+} rules[] = {
+    {HISTORY_RECORDS_LOST, .wording = WORDING_COUNT, "lost", "record"},
+    {HISTORY_UNCLEAN_ELECTION, .wording = WORDING_COUNT, "", "unclean election"},
+    {HISTORY_NODE_CRASHED, ROLE_BEGINS, FAULT_PROCESS, .wording = WORDING_NODES, "crashed"},
+    {HISTORY_NODE_FAILED, ROLE_BEGINS, FAULT_PROCESS, .wording = WORDING_NODES, "failed"},
+    {HISTORY_NODE_STOPPED, ROLE_BEGINS, FAULT_PROCESS, .wording = WORDING_NODES, "stopped"},
+    {HISTORY_BROKER_SHUTTING_DOWN, ROLE_BEGINS, FAULT_FENCED, .wording = WORDING_NODES,
+     "shut down"},
+    {HISTORY_LINK_FAILED, ROLE_BEGINS, FAULT_LINK, .wording = WORDING_NODES, "unreachable"},
+    {HISTORY_BROKER_FENCED, ROLE_BEGINS, FAULT_FENCED, .wording = WORDING_NODES, "fenced"},
+    {HISTORY_QUORUM_LOST, ROLE_BEGINS, FAULT_QUORUM, .wording = WORDING_QUORUM, "quorum lost"},
+    {HISTORY_LOG_ERROR, .wording = WORDING_TEXT},
+    {HISTORY_ISR_SHRANK, ROLE_BEGINS, FAULT_ISR, .wording = WORDING_NODES, "out of sync"},
+    {HISTORY_NODE_STARTED, ROLE_ENDS, FAULT_PROCESS, .wording = WORDING_NODES, "started"},
+    {HISTORY_PARTITIONS_OFFLINE, .wording = WORDING_COUNT, "offline", "partition"},
+    {HISTORY_LEADERS_MOVED, .wording = WORDING_COUNT, "moved", "leader"},
+    {HISTORY_BROKER_UNFENCED, ROLE_ENDS, .fault = FAULT_FENCED},
+    {HISTORY_QUORUM_LEADER, ROLE_ENDS, .fault = FAULT_QUORUM},
+    {HISTORY_LINK_RESTORED, ROLE_ENDS, .fault = FAULT_LINK},
+    {HISTORY_ISR_EXPANDED, ROLE_CONTINUES, .fault = FAULT_ISR},
+    {HISTORY_IN_SYNC, ROLE_ENDS, .fault = FAULT_ISR},
+    {HISTORY_REPLICAS_REPLACED, ROLE_ENDS, .fault = FAULT_ISR},
+    {HISTORY_CHANGE, .role = ROLE_ALONE},
+    {HISTORY_CONFIG_CHANGE, .role = ROLE_ALONE},
+    {HISTORY_CLIENT_PROBLEM, .role = ROLE_ALONE},
+    {HISTORY_KINDS, .role = ROLE_JOINS},
+};
+
+struct incident {
+    struct model_event *summary;
+    struct model_event *last;
+    int event_count;
+    int open_faults;
+    int64_t active_ms;
+    const struct model_event *recovery; /* The last event that ended a fault, or NULL. */
+};
+
+struct fault {
+    enum fault_type type;
+    int32_t node;
+    struct incident *incident;
+};
+
+struct grouping {
+    struct timeline *timeline;
+    struct incident *incidents;
+    struct incident *latest; /* May be NULL. */
+    struct fault faults[MAX_FAULTS];
+    int fault_count;
+};
+
+static const struct rule *rule_of(const struct model_event *e)
+{
+    const struct rule *rule = ARRAY_FIND(r, rules, ARRAY_LENGTH(rules),
+                      (int32_t)r->kind == e->kind || r->kind == HISTORY_KINDS);
+    ASSERT(rule != NULL);
+    return rule;
+}
+
+static bool is_log_line(const struct model_event *e)
+{
+    return history_kind_info(e->kind)->event_class == HISTORY_CLASS_LOG;
+}
+
+static bool can_join(const struct incident *to, const struct model_event *e)
+{
+    enum role role = rule_of(e)->role;
+    if (to == NULL) {
+        return false;
+    }
+    bool has_recovered = to->open_faults == 0 && to->recovery != NULL;
+    return e->at_ms - to->active_ms <= (to->open_faults > 0 ? OPEN_GAP_MS : GAP_MS) &&
+           !(has_recovered && (role == ROLE_BEGINS || is_log_line(e)));
+}
+
+static struct incident *begin_incident(struct grouping *g, const struct model_event *first)
+{
+    int index = g->timeline->incident_count++;
+    struct model_event *summary = &g->timeline->incidents[index];
+    *summary = *first;
+    summary->incident = NULL;
+    g->incidents[index] =
+        (struct incident){.summary = summary, .last = summary, .active_ms = first->at_ms};
+    return &g->incidents[index];
+}
+
+static struct incident *join_or_begin(struct grouping *g, const struct model_event *e)
+{
+    if (rule_of(e)->role != ROLE_ALONE) {
+        return can_join(g->latest, e) ? g->latest : begin_incident(g, e);
+    }
+    int count = e->activity == 0 ? 0 : MIN(g->timeline->incident_count, REPEAT_WINDOW);
+    struct incident *recent = g->incidents + g->timeline->incident_count - count;
+    FOR_EACH_MUTABLE(incident, recent, count) {
+        if (incident->summary->activity == e->activity &&
+            e->at_ms - incident->active_ms <= OPEN_GAP_MS &&
+            str_equal(incident->summary->object, e->object)) {
+            return incident;
+        }
+    }
+    return begin_incident(g, e);
+}
+
+/* `e` ends the fault, or begins it again and so takes it over. */
+static void end_fault(struct incident *incident, const struct model_event *e)
+{
+    const struct model_event *last = incident->recovery;
+    /* The probes notice a node's return a little later than replication does. */
+    bool adds_nothing =
+        e->kind == HISTORY_LINK_RESTORED && last != NULL && e->at_ms - last->at_ms <= GAP_MS;
+    ASSERT(incident->open_faults > 0);
+    incident->open_faults--;
+    incident->recovery = rule_of(e)->role != ROLE_ENDS ? NULL : adds_nothing ? last : e;
+}
+
+static void place_event(struct grouping *g, struct model_event *e)
+{
+    const struct rule *rule = rule_of(e);
+    int32_t node = rule->fault == FAULT_QUORUM ? MODEL_NO_BROKER : e->node;
+    int open = FIND_INDEX(i, g->fault_count,
+                          g->faults[i].type == rule->fault && g->faults[i].node == node);
+    struct incident *to =
+        open >= 0 && rule->role != ROLE_BEGINS ? g->faults[open].incident : join_or_begin(g, e);
+    if (open >= 0 && rule->role != ROLE_CONTINUES) {
+        end_fault(g->faults[open].incident, e);
+        ARRAY_REMOVE(g->faults, g->fault_count, open, 1);
+    }
+    if (rule->role == ROLE_BEGINS) {
+        if (g->fault_count == MAX_FAULTS) {
+            ARRAY_REMOVE(g->faults, g->fault_count, 0, 1);
+        }
+        g->faults[g->fault_count++] = (struct fault){rule->fault, node, to};
+        to->open_faults++;
+    }
+    e->incident = to->summary;
+    e->next = NULL;
+    to->last->next = e;
+    to->last = e;
+    to->event_count++;
+    to->summary->severity = MAX(to->summary->severity, e->severity);
+    /* A warning that repeats all night must not join the night's incidents into one. */
+    to->active_ms = is_log_line(e) ? to->active_ms : e->at_ms;
+    g->latest = rule->role == ROLE_ALONE ? g->latest : to;
+}
+
+struct summary {
+    const char *object; /* The subject of the first clause, or NULL before it. */
+    char text[TEXT_MAX];
+    int32_t named[MAX_FAULTS];
+    int named_count;
+};
+
+/* Returns the text, ready for the next clause. */
+static char *begin_clause(struct summary *s, const char *object)
+{
+    text_add(s->text, "%s", s->object == NULL ? "" : "; ");
+    s->object = text_or(s->object, object);
+    return s->text;
+}
+
+static void add_nodes(struct summary *s, const struct model_event *events, int count,
+                      struct arena *arena)
+{
+    char ids[TEXT_MAX] = "";
+    const char *subject = NULL;
+    int added = 0;
+    FOR_EACH(e, events, count) {
+        if (s->named_count < MAX_FAULTS && !ARRAY_CONTAINS(s->named, s->named_count, e->node)) {
+            s->named[s->named_count++] = e->node;
+            text_add(ids, "%s%d", added++ == 0 ? "" : ",", (int)e->node);
+            subject = starts_with(e->object, "controller ") ? "controller" : "broker";
+        }
+    }
+    if (added > 0) {
+        subject = added > MAX_NAMED
+                      ? arena_printf(arena, "%d nodes", added)
+                      : arena_printf(arena, "%s %s", added == 1 ? subject : "nodes", ids);
+        const char *prefix = s->object == NULL ? "" : TEXT_FORMAT("%s ", subject);
+        text_add(begin_clause(s, subject), "%s%s", prefix, rule_of(events)->phrase);
+    }
+}
+
+static void add_count(struct summary *s, const struct model_event *events, int count)
+{
+    const struct rule *rule = rule_of(events);
+    int64_t total = 0;
+    bool is_lower_bound = false;
+    FOR_EACH(e, events, count) {
+        /* The replicas of a partition can report the same records, so only the largest loss counts.
+         */
+        bool may_repeat =
+            e->kind == HISTORY_RECORDS_LOST && e > events && str_equal(e[-1].object, e->object);
+        total += may_repeat ? 0 : e->count;
+        is_lower_bound |= may_repeat;
+    }
+    const char *object =
+        str_equal(events->object, events[count - 1].object) ? events->object : "partitions";
+    text_add(begin_clause(s, object), "%s%s %s%s%s%s", is_lower_bound ? "at least " : "",
+             TEXT_COUNT(total), rule->noun, text_plural(total), rule->phrase[0] == '\0' ? "" : " ",
+             rule->phrase);
+}
+
+/* All `count` events have the same rule. */
+static void add_clause(struct summary *s, const struct model_event *events, int count,
+                       struct arena *arena)
+{
+    switch (rule_of(events)->wording) {
+    case WORDING_NODES:
+        if (events->kind != HISTORY_NODE_STARTED || s->object == NULL) {
+            add_nodes(s, events, count, arena);
+        }
+        break;
+    case WORDING_COUNT:
+        add_count(s, events, count);
+        break;
+    case WORDING_QUORUM:
+        text_add(begin_clause(s, "cluster"), "%s", rule_of(events)->phrase);
+        /* A single witness may itself have been cut off. */
+        if (ARRAY_ALL(e, events, count, e->node == events->node)) {
+            text_add(s->text, " for node %d", (int)events->node);
+        }
+        break;
+    case WORDING_TEXT:
+        if (s->object == NULL) {
+            text_add(begin_clause(s, events->object), "%s", events->what);
+        }
+        break;
+    case WORDING_NONE:
+        break;
+    }
+}
+
+static void add_ending(char text[TEXT_MAX], const struct incident *incident)
+{
+    const struct model_event *end = incident->recovery;
+    /* A broker whose replicas were rebuilt elsewhere need not return. */
+    bool is_replaced = end != NULL && end->kind == HISTORY_REPLICAS_REPLACED;
+    if (incident->open_faults > 0 && !is_replaced) {
+        text_add(text, "; no recovery recorded");
+    } else if (end != NULL) {
+        const char *when = time_format_near(end->at_ms, incident->summary->at_ms, TEXT_BUFFER);
+        text_add(text, "; %s at %.*s",
+                 is_replaced                    ? "replicas reassigned"
+                 : end->kind == HISTORY_IN_SYNC ? "in sync again"
+                                                : "recovered",
+                 (int)(strlen(when) - strlen(":00")), when);
+    }
+}
+
+DEFINE_ORDER(by_size, struct model_event, strcmp(a->object, b->object), COMPARE(b->count, a->count))
+DEFINE_ORDER(by_clause, struct model_event, COMPARE(rule_of(a), rule_of(b)),
+             rule_of(a)->wording == WORDING_COUNT ? by_size(a, b) : COMPARE(a->at_ms, b->at_ms),
+             COMPARE(a->id, b->id))
+
+/* `sorted` has space for the incident's events. */
+static void summarize(const struct incident *incident, struct model_event *sorted,
+                      struct arena *arena)
+{
+    struct model_event *summary = incident->summary;
+    struct summary s = {0};
+    int count = 0;
+    for (const struct model_event *e = summary->next; e != NULL; e = e->next) {
+        sorted[count++] = *e;
+    }
+    ASSERT(count == incident->event_count);
+    ARRAY_SORT(sorted, count, by_clause);
+    for (int first = 0, end = 1; end <= count; end++) {
+        if (end == count || sorted[end].kind != sorted[first].kind) {
+            add_clause(&s, sorted + first, end - first, arena);
+            first = end;
+        }
+    }
+    if (s.object == NULL) {
+        text_add(begin_clause(&s, summary->object), "%.400s; %s more event%s", summary->what,
+                 TEXT_COUNT(count - 1), text_plural(count - 1));
+    }
+    add_ending(s.text, incident);
+    summary->object = s.object;
+    summary->what = arena_strdup(arena, s.text);
+}
+
+void incidents_group(struct timeline *t)
+{
+    LOCAL_ARENA(scratch);
+    size_t count = (size_t)t->event_count;
+    struct grouping g = {.timeline = t,
+                         .incidents = arena_array(&scratch, count, sizeof *g.incidents)};
+    struct model_event *sorted = arena_array(&scratch, count, sizeof *sorted);
+    ASSERT(t->incident_count == 0);
+    t->incidents = arena_array(&t->arena, count, sizeof *t->incidents);
+    FOR_EACH_MUTABLE(e, t->events, count) {
+        place_event(&g, e);
+    }
+    FOR_EACH(incident, g.incidents, t->incident_count) {
+        if (incident->event_count > 1) {
+            summarize(incident, sorted, &t->arena);
+        }
+    }
+}

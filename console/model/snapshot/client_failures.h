@@ -1,0 +1,48 @@
+/* The recent failures of clients that each broker reports, and the health conditions that they
+ * raise. Clients choose most of the strings, so advice never contains them. */
+#pragma once
+
+#include "common/wire/client_failure.h"
+#include "console/model/text/causes.h"
+
+enum { BROKER_MAX_CLIENT_FAILURES = 256 };
+
+/* The snapshot owns the strings, which are NULL if unknown. Times are by the console's clock. */
+struct model_client_failure {
+    int32_t broker;
+    enum client_failure_kind kind;
+    enum client_failure_state state;
+    const char *user;
+    const char *host;
+    const char *client_id;
+    const char *object;
+    const char *error;
+    const char *detail;
+    bool is_shared; /* The strings describe only the latest of several different failures. */
+    int64_t count;
+    int64_t first_ms;
+    int64_t last_ms;
+};
+
+/* Returns how many of broker_status.client_failures are valid: none if the report is outdated. */
+int client_failures_of_broker(const struct model *m, const struct model_broker *b);
+/* Returns the condition that the failure raises, or MODEL_REASON_NONE if it is brief or over. */
+enum model_reason_id client_failure_reason(const struct model_client_failure *f);
+/* Returns the condition whose advice suits the failure, whatever its state. */
+enum model_reason_id client_failure_condition(const struct model_client_failure *f);
+/* Returns a static remedy for the failure's error, or else `advice`. */
+const char *client_failure_remedy(const struct model_client_failure *f, const char *advice);
+
+int64_t client_failures_count(const struct model *m, enum model_reason_id reason);
+/* Returns a condition's most frequent failure, preferably that of a known user, or NULL. */
+const struct model_client_failure *client_failures_worst(const struct model *m,
+                                                         enum model_reason_id reason);
+/* Adds the client, the error and the remedy to the cause of the failure's condition. */
+void client_failure_describe(const struct model *m, const struct model_client_failure *f,
+                             const char *advice, struct model_cause *out);
+
+/* Returns true if the broker has recently refused connections at one of its limits. */
+bool client_failures_at_connection_limit(const struct model *m, const struct model_broker *b);
+/* Returns the repeated failed login of an application that works only because its connections are
+ * older, or NULL. The user and the host must match, so a stranger cannot cause this. */
+const struct model_client_failure *client_failures_find_outdated_login(const struct model *m);

@@ -1,0 +1,42 @@
+/* Why the coordinator assigns no work to the members of a share or streams group.
+ *
+ * Kafka sends the reason only to the members, in heartbeat responses. The console derives it from
+ * the group's topics and the cluster's metadata. */
+#pragma once
+
+#include "console/model/snapshot/model.h"
+#include "console/base/text_format.h"
+
+/* If several apply, the first is reported. Recordings contain these values. */
+enum obstacle_kind {
+    OBSTACLE_MISSING_SOURCE,
+    OBSTACLE_PARTITION_COUNT, /* An internal topic has the wrong number of partitions. */
+    OBSTACLE_UNEQUAL_SOURCES, /* The sources of one subtopology may not be copartitioned. */
+    OBSTACLE_MISSING_INTERNAL,
+    OBSTACLE_NO_SHARE_STATE,
+    OBSTACLE_MISSING_SUBSCRIPTION,
+    OBSTACLE_UNEXPLAINED,
+    OBSTACLE_KIND_COUNT
+};
+
+struct group_obstacle {
+    enum obstacle_kind kind;
+    const char *topic; /* The first topic that has this obstacle, or "". */
+    int topic_count;   /* The number of such topics. */
+    /* The partitions of `topic` that exist, or that have share state, and the number needed. */
+    int32_t partitions;
+    int32_t required;
+    int64_t since_ms; /* Since when the console has seen any obstacle. */
+};
+
+/* Sets g->obstacle. Sets g->progress to MODEL_NOT_READY if the group has members, and the obstacle
+ * is not one that a starting group passes within GROUP_MIN_OBSERVED_MS. */
+void group_obstacle_update(struct model *draft, struct model_group *g);
+/* Returns true if more samples will show whether the group's obstacle lasts. */
+bool group_obstacle_is_undecided(const struct model_group *g);
+
+const char *group_obstacle_name(const struct group_obstacle *o); /* Such as "no share state". */
+const char *group_obstacle_remedy(const struct group_obstacle *o);
+/* Appends a clause such as "source topic orders does not exist", which is not sanitized. Returns
+ * `out`. */
+char *group_obstacle_describe(const struct group_obstacle *o, char out[TEXT_MAX]);

@@ -1,0 +1,908 @@
+/* A snapshot of the cluster's state, as plain data. This module does no I/O.
+ *
+ * A model starts as a mutable draft with one owner. After model_freeze() it is immutable and shared
+ * by reference counting. All of its memory, including strings, is in its own arena.
+ *
+ * Sentinels: any int64_t count or offset may be MODEL_UNKNOWN, MODEL_DENIED or MODEL_NONE instead
+ * of a number; test with model_known(). Timestamps are Unix time in milliseconds.
+ *
+ * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
+ * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
+ *
+ * Every field needs a row in one of the tables in fields/. */
+#pragma once
+
+#include "common/base/uuid.h"
+#include "console/base/sentinels.h"
+
+enum { MODEL_NO_BROKER = -1, MODEL_DEFAULT_MAX_BYTES = 512 << 20 };
+
+enum model_trend { MODEL_STEADY, MODEL_GROWING, MODEL_SHRINKING };
+
+/* A consumer group's status on one partition, from best to worst. It is evaluated over a sliding
+ * window of samples, as in Burrow. */
+enum model_progress {
+    MODEL_PROGRESS_UNKNOWN,
+    MODEL_KEEPS_UP,
+    MODEL_STOPPED,      /* The partition has lag, no assigned member and no observed commit. */
+    MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
+    MODEL_REWOUND,      /* The committed offset moved backwards. */
+    /* The group has lag and has not committed for much longer than usual, although it is active:
+     * the partition has a consumer, or the group is rebalancing. */
+    MODEL_STALLED,
+    MODEL_BLOCKED,     /* The group is waiting at the first offset of an open transaction. */
+    MODEL_BELOW_START, /* Records were deleted before the group consumed them. */
+    MODEL_BEYOND_END,  /* The committed offset is above the high watermark. */
+    MODEL_NOT_READY    /* Only of a whole group: its members get no work (group_obstacle.h). */
+};
+
+/* The outcome of the latest attempt to fetch one category of cluster data, such as offsets or
+ * groups. */
+enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_UNAUTHORIZED };
+
+enum model_part_id {
+    MODEL_CLUSTER,  /* Brokers, topics, leaders and ISRs. */
+    MODEL_CONFIGS,  /* Each topic's min.insync.replicas and replication throttle. */
+    MODEL_SETTINGS, /* All configs of the displayed topics and brokers. */
+    MODEL_OFFSETS,  /* Log start offsets, log end offsets and high watermarks. */
+    MODEL_GROUPS,   /* The list of consumer groups. */
+    MODEL_MEMBERS,  /* Group members and committed offsets. */
+    MODEL_LOG_DIRS, /* Log directories and replica sizes. */
+    MODEL_QUORUM,
+    MODEL_REASSIGNMENTS, /* Partition reassignments in progress. */
+    MODEL_USERS,         /* SCRAM credentials. */
+    MODEL_ACLS,
+    MODEL_QUOTAS,
+    MODEL_TRANSACTIONS, /* The list of all transactional ids. */
+    MODEL_TOKENS,       /* Delegation tokens. */
+    MODEL_HEALING,
+    MODEL_RESTORES,
+    MODEL_POLICIES,
+    MODEL_CONNECT,   /* What the open view needs from Kafka Connect. */
+    MODEL_SET_ASIDE, /* The list of set-aside items. */
+    MODEL_LINKS,     /* All links between the nodes, including those that work. */
+    MODEL_PART_COUNT
+};
+/* These categories are polled only on demand, and are neither recorded nor part of the health. */
+enum {
+    MODEL_SECURITY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
+                           1u << MODEL_TOKENS | 1u << MODEL_POLICIES
+};
+
+/* Health conditions, most severe first. Each has a row in health_conditions.c. The numbers are
+ * never stored, so a new condition can be inserted anywhere. */
+enum model_reason_id {
+    MODEL_REASON_NONE,
+    MODEL_REASON_UNREACHABLE, /* No broker responds, so the cluster snapshot is stale. */
+    MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
+    MODEL_REASON_UNDER_MIN_ISR,
+    MODEL_REASON_NO_QUORUM,
+    MODEL_REASON_CONFLICT,     /* Followers keep committed records that their leader lacks. */
+    MODEL_REASON_UNREPAIRABLE, /* Damaged ranges have no intact copy within reach. */
+    MODEL_REASON_LEADER_RECOVERY,
+    MODEL_REASON_DIR_FAILED,
+    MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
+    MODEL_REASON_FENCED,
+    MODEL_REASON_UNRESPONSIVE, /* Brokers are listed as up but do not respond. */
+    MODEL_REASON_METADATA_LAG,
+    MODEL_REASON_DISK_FULL,
+    MODEL_REASON_SLOW_BROKER,
+    MODEL_REASON_SLOW_DISK,
+    MODEL_REASON_SLOW_FOLLOWER, /* Brokers lag as followers, but are still in the ISR. */
+    MODEL_REASON_LINK_DOWN,
+    MODEL_REASON_AT_MIN_ISR, /* Under-replicated partitions are exactly at min ISR. */
+    MODEL_REASON_OUT_OF_SYNC,
+    MODEL_REASON_REPAIRING, /* Damaged ranges are being copied from other replicas. */
+    MODEL_REASON_VOTER_UNRESPONSIVE,
+    MODEL_REASON_VOTER_BEHIND,
+    MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
+    MODEL_REASON_DIR_FULL,
+    MODEL_REASON_REMOTE_STORAGE, /* Brokers cannot use the object store or its metadata. */
+    MODEL_REASON_TIERING,        /* Partitions fail to copy or delete remote segments. */
+    MODEL_REASON_BACKUP,         /* A missed backup target, a foreign owner or a failing restore. */
+    MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
+    /* From here on, a condition does not hold up a restart or a change in batches. */
+    MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
+    MODEL_REASON_LOST_RECORDS,
+    MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
+    MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
+    MODEL_REASON_LIMIT_EXHAUSTED,
+    MODEL_REASON_WRITES_FAIL,
+    MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
+    MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
+    MODEL_REASON_DISK_AT_LIMIT,
+    MODEL_REASON_FILE_DESCRIPTORS,
+    MODEL_REASON_REMOTE_READS,
+    MODEL_REASON_DEAD_LETTERS,
+    MODEL_REASON_SCRUB_STALLED,
+    MODEL_REASON_COMPACTION_WAIT,
+    MODEL_REASON_CONNECT_UNAVAILABLE,
+    MODEL_REASON_CONNECTOR_FAILED,
+    /* This condition and those below are informational and do not degrade the cluster's health. */
+    MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
+    MODEL_REASON_HEALING,      /* The controller moves replicas, proposes to, or cannot. */
+    MODEL_REASON_INTERRUPTED,  /* A change in this user's journal is unfinished. */
+    MODEL_REASON_GROUP_BEHIND,
+    MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
+    MODEL_REASON_RECENT_FAILURES,
+    MODEL_REASON_WRITES_REJECTED,
+    MODEL_REASON_ACCESS_DENIED,
+    MODEL_REASON_QUOTA_STARVES,
+    MODEL_REASON_UNSUPPORTED_REQUESTS,
+    MODEL_REASON_FAILED_LOGINS,
+    MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
+    MODEL_REASON_NOT_PREFERRED,
+    MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
+    MODEL_REASON_REASSIGNING,
+    MODEL_REASON_DAMAGE_FOUND,
+    MODEL_REASON_PURGE,
+    MODEL_REASON_MAINTENANCE,
+    MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
+    MODEL_REASON_UNREAD,
+    MODEL_REASON_COUNT
+};
+
+struct model_part {
+    enum model_state state;
+    int64_t read_ms;     /* Time of the last successful response, or 0. */
+    const char *error;   /* Why the latest request failed, or NULL. */
+    bool is_unsupported; /* That error is only that a broker lacks the API. */
+};
+
+/* A replica as DescribeLogDirs reports it. */
+struct model_dir_replica {
+    const char *topic;
+    int32_t partition;
+    bool is_future; /* This is the incomplete copy of a replica in another directory. */
+    int64_t size_bytes;
+    int64_t offset_lag;
+};
+
+struct model_dir {
+    const char *path;
+    const char *error; /* The Kafka error name if the directory is offline, else NULL. */
+    int64_t size_bytes;
+    int64_t total_bytes;
+    int64_t usable_bytes;
+    int64_t replicas;
+    int64_t future; /* Future replicas, being moved here from another log directory. */
+    bool cordoned;  /* The directory receives no new replicas (KIP-1066). */
+    /* The replicas, sorted by name (see dir_contents.h). NULL unless poll_scope.dir_contents asks
+     * for them. They are not recorded. */
+    struct model_dir_replica *contents;
+    int content_count;
+    struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
+    struct disk_account *account;    /* Likewise. Read it with model_dir_account(). */
+    struct disk_load *load;          /* Likewise. */
+};
+
+/* What the loss of some nodes would do, as outage.h predicts it. The numbers count partitions. */
+struct model_impact {
+    int64_t offline;
+    int64_t unclean;    /* An out-of-sync replica would become the leader. */
+    int64_t unwritable; /* They would stay online, but acks=all writes would fail. */
+    int64_t unknown;    /* The effect depends on a min.insync.replicas that is unknown. */
+    bool loses_quorum;
+};
+
+struct model_broker {
+    int32_t id;
+    const char *host; /* NULL if the broker appears only in replica lists. */
+    int32_t port;
+    const char *rack; /* NULL if broker.rack is not set. */
+    bool alive;       /* Listed in the metadata and not fenced. */
+    bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
+    /* The broker responds to DescribeStatistics, so values that Kafka lacks can be known. */
+    bool reports_statistics;
+    int64_t
+        confirmed_ms; /* The end of a report that confirm_partitions() has yet to apply, or 0. */
+    /* When the broker stopped responding to the console, or 0. This is separate from `alive`
+     * because a cluster without a quorum keeps listing dead brokers. */
+    int64_t unresponsive_since_ms;
+    int64_t leaders;     /* Number of partitions that the broker leads. */
+    int64_t replicas;    /* Number of replicas that the broker hosts. */
+    int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
+    int64_t leaderless;  /* Those of them whose partition has no leader to catch up with. */
+    /* Partitions with several replicas that the broker leads or is the preferred leader of. */
+    int64_t leader_roles;
+    /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),
+     * although the cluster has enough partitions for every broker. */
+    bool idle;
+    bool is_drained;          /* The cluster, or else this user's journal, has a drain of it. */
+    struct model_impact stop; /* The impact of losing this broker now. */
+    int64_t size_bytes;       /* Total size of the broker's logs. */
+    int64_t total_bytes;      /* Disk capacity (DescribeLogDirs v4). */
+    int64_t usable_bytes;     /* Free disk space. */
+    struct model_dir *dirs;   /* Log directories, in response order. */
+    int dir_count;
+    int64_t dirs_read_ms;               /* When the directories and all sizes were read, or 0. */
+    struct broker_status *status;       /* May be NULL. Read it with broker_status_of(). */
+    struct set_aside_report *set_aside; /* Likewise, with set_aside_report_of(). */
+};
+
+/* A follower is considered unresponsive if the console's last reading of its log end offset is this
+ * much older than that of the leader. */
+enum { MODEL_UNRESPONSIVE_MS = 4000 };
+
+/* A replica's replication progress, computed from several cluster snapshots
+ * (rate_and_lag_trends.h). */
+struct model_replica_progress {
+    /* Time lag: how long ago the leader's log ended where this replica's log ends now. */
+    int64_t lag_ms;
+    /* When the leader last saw the replica caught up, or 0 if the leader does not report it. */
+    int64_t caught_up_ms;
+    enum model_trend lag_trend;
+    /* When the replica's size was last fetched. It is 0 unless a reassignment is adding the
+     * replica. */
+    int64_t size_ms;
+    int64_t size_rate; /* Growth of a replica being added, in bytes per second. */
+};
+
+struct model_replica { /* Keep this struct small: large clusters have many replicas. */
+    int32_t broker;
+    bool in_sync;
+    bool offline;
+    bool adding; /* A reassignment in progress is adding this replica. */
+    /* Nonzero if the replica is new but not listed as being added. Metadata and the reassignment
+     * list are read at different times and from different nodes, so the ISR may not include it yet.
+     * The value is the number of reassignment listings for which that is still tolerated. */
+    uint8_t added;
+    bool removing; /* A reassignment in progress will remove this replica. */
+    bool eligible; /* An eligible leader replica (KIP-966). */
+    /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
+     * every ISR member must have reached. */
+    bool end_is_lower_bound;
+    bool caught_up; /* The follower has no lag, so it needs no `progress`. */
+    bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
+    int64_t end_offset; /* The log end offset. */
+    int64_t sampled_ms; /* When end_offset was sampled, or 0. See model_sampled_ms(). */
+    int64_t size_bytes; /* Of the local log, without remote segments (tiering.h). */
+    /* The replica's time lag and copy rate, or NULL. Read it with
+     * model_replica_progress_of(). */
+    struct model_replica_progress *progress;
+};
+
+struct model_topic;
+
+/* The state of one partition. Its produce rate is in records per second times 1000, and is
+ * MODEL_UNKNOWN until the partition has been polled often enough to compute it. */
+struct model_partition {
+    const struct model_topic *topic;
+    int32_t partition;
+    int32_t leader;       /* MODEL_NO_BROKER if the partition is offline. */
+    int64_t leader_epoch; /* MODEL_UNKNOWN if the broker did not report it. */
+    int64_t log_start_offset;
+    int64_t high_watermark;
+    int64_t stable_offset; /* The last stable offset (LSO). */
+    int64_t sampled_ms;    /* See model_sampled_ms(). */
+    int64_t rate_milli;    /* The produce rate. */
+    /* Bytes per second from producers and to consumers, if the leader reports them. */
+    int64_t bytes_in_per_s;
+    int64_t bytes_out_per_s;
+    /* The counters behind those rates, and the leader that reported them and the offsets with
+     * DescribeStatistics, or MODEL_NO_BROKER. They are not recorded. */
+    int64_t bytes_in;
+    int64_t bytes_out;
+    int32_t reporter;
+    int64_t found_for_ms; /* The timestamp that was last looked up with ListOffsets, or 0. */
+    /* The offset that ListOffsets returned for the timestamp found_for_ms, or MODEL_NONE. */
+    int64_t found_offset;
+    struct model_replica *replicas;
+    int replica_count;
+    int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
+    struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
+    struct partition_backup *backup;   /* May be NULL; see backup.h. */
+};
+
+struct model_topic {
+    const char *name;
+    struct uuid id;
+    bool internal;
+    const char *error; /* The topic's error in the Metadata response, or NULL. */
+    bool denied;
+    int64_t min_insync;    /* The topic's min.insync.replicas. */
+    bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
+    bool is_tiered;        /* Its remote.storage.enable; false if unknown. */
+    bool throttled;        /* The topic has throttled replicas configured. */
+    /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
+    const char *throttled_replicas[2];
+    /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for
+     * them, and in recordings. */
+    struct model_settings *overrides;
+    /* Derived: the replication factor to which an internal topic should be raised, or 0. */
+    int advised_replicas;
+    /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
+     * sets this, and model_change_topic() clears it. */
+    bool is_idle;
+    int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
+    struct model_partition *partitions;
+    int partition_count;
+};
+
+/* Returns how many of the topic's partitions a search for traffic, lag or faults must visit. */
+static inline int model_active_count(const struct model_topic *t)
+{
+    return t->is_idle ? 0 : t->partition_count;
+}
+
+struct model_assigned {
+    const char *topic;
+    int32_t partition;
+};
+
+struct model_member {
+    const char *member_id;
+    const char *client_id;
+    const char *host;
+    struct model_assigned *partitions;
+    int partition_count;
+    int32_t epoch;           /* The member epoch (KIP-848), or 0. */
+    bool reconciling;        /* The member has not reached its target assignment (KIP-848). */
+    const char *instance_id; /* The group.instance.id of a static member, or NULL. Not recorded. */
+    /* In a streams group, the member's process, and its application.server as HOST:PORT. Each may
+     * be NULL. */
+    const char *process_id;
+    const char *endpoint;
+};
+
+struct model_subscription {
+    const char *topic;
+};
+
+/* What follows a group's committed offset in the log. Offsets are not records: consumers never
+ * receive transaction markers, aborted records or records that compaction has removed. */
+struct model_backlog {
+    int64_t next_offset; /* No consumable record lies between the committed offset and this one. */
+    /* The timestamp of the consumable record at next_offset. It is MODEL_UNKNOWN if none has been
+     * found yet, MODEL_NONE if the record has no timestamp, and MODEL_DENIED if it is unreadable.
+     */
+    int64_t record_ms;
+    int64_t producer_id; /* The producer whose open transaction starts there, or MODEL_UNKNOWN. */
+    const char *transactional_id; /* That producer's transactional id, or NULL. */
+    bool hanging;                 /* That transaction is hanging. */
+};
+
+struct model_offset {
+    const char *topic;
+    int32_t partition;
+    int64_t committed;          /* MODEL_NONE if the group has no committed offset. */
+    int64_t commit_ms;          /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
+    int32_t commit_interval_ms; /* The time between that commit and the one before, or 0. */
+    /* The high watermark, log start offset and last stable offset at the time `committed` was read.
+     * Records written later do not count as lag. */
+    int64_t end_offset;
+    int64_t log_start_offset;
+    int64_t stable_offset;
+    int64_t ends_read_ms; /* When end_offset, log_start_offset and stable_offset were fetched. */
+    /* The offsets from model_position() to end_offset, which is an upper bound on the unread
+     * records. For a share group it is the lag that the broker reports (KIP-1226). */
+    int64_t lag;
+    int member;         /* Index of the assigned group member, or -1. */
+    int64_t rate_milli; /* The consume rate, in thousandths of a record per second. */
+    /* Consumer lag in time: how long ago the high watermark passed the committed offset. */
+    int64_t lag_ms;
+    /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
+     * watermarks. */
+    bool lag_read;
+    struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
+    struct commit_history *history; /* See group_progress.h. May be NULL, and is not recorded. */
+    enum model_progress progress;
+};
+
+struct model_group {
+    const char *group;
+    const char *state;    /* state, type and protocol are NULL until they are read. */
+    const char *type;     /* "classic", "consumer", ... */
+    const char *protocol; /* The name of the partition assignor. */
+    /* The group epoch and assignment epoch (KIP-848). Both are 0 for classic groups. */
+    int32_t epoch;
+    int32_t assigned_epoch;
+    int members_behind; /* Members that have not reached their target assignment. */
+    int32_t coordinator;
+    /* The coordinator that reports the group with DescribeStatistics, or MODEL_NO_BROKER, and what
+     * it said of the members. They are not recorded. */
+    int32_t reporter;
+    int64_t membership_version;
+    bool members_changed;
+    enum model_state members_state;
+    enum model_state offsets_state;
+    int64_t members_read_ms; /* Time of the last successful response, or 0. */
+    int64_t offsets_read_ms;
+    const char *error; /* Why the members or offsets could not be read, or NULL. */
+    struct model_member *members;
+    int member_count;
+    struct model_offset *offsets; /* Sorted by topic and partition. */
+    int offset_count;
+    int64_t unassigned_records; /* The sum of totals_unassigned_records() over its topics. */
+    /* No member has ever joined: its consumers, if it has any, assign partitions themselves. */
+    bool is_simple;
+    struct model_subscription *subscriptions; /* The topics of a share group's members. */
+    int subscription_count;
+    struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
+    struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
+    struct group_obstacle *obstacle; /* See group_obstacle.h. NULL if there is none. */
+    int64_t rate_milli;
+    int64_t lag_ms; /* The largest time lag of any partition. */
+    int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
+    enum model_trend lag_trend;
+    enum model_progress progress; /* The worst status of any partition. */
+    int64_t commit_interval_ms;   /* The longest recent time between commits, or 0 if unknown. */
+    /* The longest time for which a partition with that status has had lag and no commit, or 0. */
+    int64_t waiting_ms;
+    /* The status is still unknown, but the group has an old backlog and has not committed. */
+    bool may_be_stalled;
+    bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
+    int64_t outage_ms; /* When in_outage was last true, or 0. */
+    bool muted;        /* The operator has silenced the group's problems. */
+    const char *connector; /* The id of the sink connector that uses the group, or NULL. */
+};
+
+struct model_voter {
+    int32_t node;
+    bool voter; /* False for an observer. */
+    int64_t end_offset;
+    int64_t lag; /* Offsets behind the quorum leader's log end offset. */
+    /* When this node last fetched from the current or a previous quorum leader. */
+    int64_t last_fetch_ms;
+    int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
+    const char *host;       /* Of a voter's first listener; NULL before DescribeQuorum v2. */
+    int32_t port;
+    /* The id of the node's metadata directory, which may be zero in a static quorum (KIP-853), and
+     * a voter's listeners as "NAME://HOST:PORT,...", or NULL. They are not recorded. */
+    struct uuid directory_id;
+    const char *endpoints;
+};
+
+struct model_quorum {
+    int32_t leader; /* MODEL_NO_BROKER if there is no known leader. */
+    int64_t leader_epoch;
+    int64_t high_watermark;
+    struct model_voter *nodes; /* Voters, then observers, each sorted by id. */
+    int node_count;
+    /* When the console sent the first DescribeQuorum request since a leader last responded, or 0.
+     */
+    int64_t unanswered_ms;
+    bool lost; /* No leader has responded for longer than an election takes. */
+};
+
+enum model_health {
+    MODEL_HEALTH_UNKNOWN,
+    MODEL_HEALTH_OK,
+    MODEL_HEALTH_WARNING,
+    MODEL_HEALTH_CRITICAL
+};
+
+/* The wire values of Kafka's ConfigResource.Type. */
+enum config_resource {
+    CONFIG_RESOURCE_TOPIC = 2,
+    CONFIG_RESOURCE_BROKER = 4,
+    CONFIG_RESOURCE_LOGGERS = 8,
+    CONFIG_RESOURCE_SUBSCRIPTION = 16, /* To client metrics (KIP-714). */
+    CONFIG_RESOURCE_GROUP = 32
+};
+
+/* One config entry of a topic, broker or group, or the level of one logger. */
+struct model_setting {
+    const char *name;
+    const char *value;    /* NULL if the config is unset or sensitive. */
+    const char *fallback; /* The value that applies if the override is removed, or NULL. */
+    /* The dynamic cluster-wide default of a broker config, or NULL if none is set. */
+    const char *cluster_value;
+    const char *source; /* "topic", "broker", "cluster", "file", "default", ... */
+    bool set;           /* Set explicitly for this topic or broker, not inherited. */
+    bool sensitive;
+    bool read_only;
+};
+
+struct model_settings {
+    const char *topic; /* NULL unless these are a topic's configs. */
+    const char *group; /* NULL unless these are a group's configs. */
+    int32_t broker;    /* MODEL_NO_BROKER for a topic or a group. */
+    bool loggers;      /* These are the broker's log levels (KIP-412) instead of its configs. */
+    bool subscription; /* `group` names a client metrics subscription instead of a group. */
+    const char *error; /* Why the configs could not be read, or NULL. */
+    int64_t read_ms;
+    struct model_setting *settings; /* Sorted by name. */
+    int count;
+};
+
+/* A feature (KIP-584), as one broker reports it. */
+struct model_feature {
+    const char *name;
+    int32_t level; /* The cluster's finalized level; 0 if the feature is disabled. */
+    int32_t min_level;
+    int32_t max_level;
+};
+
+enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
+
+enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_POLICY, SECURITY_KINDS };
+
+struct security_list {
+    struct security_entry *items; /* See security.h. */
+    int count;
+};
+
+/* The certificate that expires first in the chain of a broker or of the console. */
+struct model_certificate {
+    int32_t broker; /* MODEL_NO_BROKER for the console. */
+    const char *subject;
+    int64_t expires_ms;
+    bool is_issuer;
+    bool expiring; /* It expires within certificate.warning.days. */
+};
+
+/* A delegation token, without its HMAC. Principals have the form "User:alice". */
+struct model_token {
+    const char *id;
+    const char *owner;
+    const char *requester; /* NULL before Kafka 3.3. */
+    const char *renewers;  /* Separated by "; ". */
+    int64_t issued_ms;
+    int64_t expires_ms;
+    int64_t max_ms; /* No renewal extends the token beyond this time. */
+};
+
+struct model_security {
+    struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
+    const char *principal;                        /* The console's own, or NULL if it is unknown. */
+    const char *policy_warning;                   /* Why policies may not be enforced, or NULL. */
+    bool no_authorizer;
+    bool restricted; /* The console lacks an operation on the cluster, so it is no super user. */
+    struct model_certificate *certificates;
+    int certificate_count;
+    struct model_token *tokens; /* Those that the console's user may see. */
+    int token_count;
+    struct policy_usage *usages; /* One for each prefix, sorted; see policy_usage.h. */
+    int usage_count;
+};
+
+/* Unless MODEL_TRANSACTIONS has been read, this holds only the transactions found in partitions. */
+struct model_transactions {
+    struct model_transaction *items; /* See transactions.h. Problems come first, then by name. */
+    int count;
+    int64_t scanned_ms;         /* No request behind this data was sent before this time. */
+    int64_t coordinator_epochs; /* The sum of the leader epochs of __transaction_state. */
+    int32_t unchecked;          /* Partitions whose producers could not be read. */
+    int32_t denied;             /* Those of them that the user may not read. */
+    bool idle_omitted;          /* There are too many idle transactional ids to poll. */
+};
+
+struct model {
+    uint32_t refs;
+    bool frozen;
+    bool derived;
+    /* Leaders, replicas, configs and the states of the brokers are those of the last complete poll,
+     * so the brokers' totals and the topics' is_idle still hold. Only the poller sets this. */
+    bool has_same_layout;
+    const struct model *base; /* Owns the shared partitions (shared_topics.h), or NULL. */
+    /* When all leaders had last confirmed their reported partitions, or 0 if one has not. */
+    int64_t confirmed_ms;
+    bool is_recorded; /* The snapshot was read from a recording. */
+    struct arena arena;
+    /* The memory budget, from which the limits on groups, responses and trends are derived. */
+    size_t max_bytes;
+    int64_t taken_ms; /* The time of the newest response in the cluster snapshot. */
+    /* The time and error message of the latest poll if it reached no broker; otherwise 0 and NULL.
+     * When they are set, all other cluster data is stale. */
+    int64_t unreachable_ms;
+    const char *unreachable_error;
+    const char *cluster_id;
+    struct model_part parts[MODEL_PART_COUNT];
+    struct model_broker *brokers;
+    int broker_count;
+    struct model_topic *topics;
+    int topic_count;
+    struct model_group *groups;
+    int group_count;
+    const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
+    /* The newest interrupted change in this user's journal and what to do about it, or NULL. */
+    const char *interrupted;
+    const char *interrupted_advice;
+    struct model_quorum quorum;
+    struct model_transactions transactions;
+    struct model_security security;
+    struct link_report *link_reports; /* Sorted by node; see links.h. */
+    int link_report_count;
+    bool awaits_links;              /* The poller has yet to ask for them. */
+    int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
+    struct model_restore *restores; /* Sorted by topic; see backup.h. */
+    int restore_count;
+    struct health_report *reports; /* See health_conditions.h. */
+    int report_count;
+    struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */
+    struct model_healing *healing; /* May be NULL; see healing.h. */
+    bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
+    struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */
+    struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
+    int settings_count;
+    /* The allocated length of `settings`, or 0 if it has no spare capacity. */
+    int settings_capacity;
+    /* The features, sorted by name, if poll_scope.features has asked for them. Not recorded. */
+    struct model_feature *features;
+    int feature_count;
+    int64_t features_read_ms; /* When the request for them was sent, or 0. */
+    int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
+    /* How long the poller takes to sample every partition and group, or 0 if each poll does. */
+    int64_t sweep_ms;
+    /* The rate at which the console sends requests, in requests per second times 1000. */
+    int64_t request_rate_milli;
+    /* Recent rate_milli values for the sparkline, oldest first. */
+    int64_t spark[MODEL_SPARK_POINTS];
+    /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
+    int64_t spark_bytes[MODEL_SPARK_POINTS];
+    int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
+    int spark_count;
+    /* The changes between snapshots that no node reports, newest first and at most
+     * MODEL_MAX_EVENTS. Within one poll, broker events precede the partition events that they
+     * cause. */
+    struct model_event *events;
+    int event_count;
+    struct timeline *timeline; /* A reference, which a copy lacks, or NULL. See timeline.h. */
+    struct history_source *history_sources;
+    int history_source_count;
+    struct model_event *recorded_events; /* The part of the timeline that is in a recording. */
+    int recorded_event_count;
+    int64_t first_ms;  /* When the console first polled this cluster, or 0. */
+    int64_t survey_id; /* The latest poll_scope.survey_id whose poll is complete, or 0. */
+    bool loading;      /* The first poll is still in progress. */
+    /* When each health condition was first seen, or 0 if it does not hold. */
+    int64_t since_ms[MODEL_REASON_COUNT];
+    /* The number of objects affected by each health condition. Set by model_freeze(). */
+    int64_t counted[MODEL_REASON_COUNT];
+};
+
+/* Returns an empty, mutable cluster snapshot. Release it with model_unref(). */
+struct model *model_new(void);
+/* Returns a mutable deep copy of `from`. */
+struct model *model_copy(const struct model *from);
+/* Recomputes derived values such as lag and per-broker totals. */
+void model_derive(struct model *draft);
+/* Computes a group's lag from the partitions' latest offsets, which must have been read just after
+ * the group's committed offsets. */
+void model_update_lag(const struct model *draft, struct model_group *g);
+/* Makes the cluster snapshot immutable so that it can be shared. Calls model_derive() first if
+ * necessary. */
+void model_freeze(struct model *draft);
+const struct model *model_ref(const struct model *m);
+void model_unref(const struct model *m); /* Accepts NULL. */
+
+/* Each function allocates `count` new brokers, topics, partitions, replicas or groups in place of
+ * the existing ones, and returns the array. Offsets, sizes and rates start as MODEL_UNKNOWN. */
+struct model_broker *model_set_brokers(struct model *draft, int count);
+struct model_topic *model_set_topics(struct model *draft, int count);
+struct model_partition *model_set_partitions(struct model *draft, struct model_topic *t, int count);
+struct model_replica *model_set_replicas(struct model *draft, struct model_partition *p, int count);
+struct model_group *model_set_groups(struct model *draft, int count);
+/* Sorts all arrays. The model_find functions require a sorted model. */
+void model_sort(struct model *draft);
+void model_sort_quorum(struct model *draft);
+void model_sort_settings(struct model_settings *s);
+void model_sort_offsets(struct model_group *g);
+
+/* Returns a group offset entry whose values are all unknown. `topic` is borrowed. */
+struct model_offset model_offset_of(const char *topic, int32_t partition);
+/* Returns true if the committed offset is below the log start offset. */
+bool model_below_log_start(const struct model_offset *o);
+/* Returns the offset's backlog, or a placeholder with unknown values. Never returns NULL. */
+const struct model_backlog *model_backlog_of(const struct model_offset *o);
+/* Returns the offset's writable backlog, allocating it on first use. */
+struct model_backlog *model_set_backlog(struct model *draft, struct model_offset *o);
+/* Returns the first offset, at or after the committed one, that may hold a consumable record. */
+int64_t model_position(const struct model_offset *o);
+/* Returns true if the group is caught up although its committed offset is below the high watermark,
+ * because only transaction markers and aborted records follow. */
+bool model_at_marker(const struct model_group *g, const struct model_offset *o);
+/* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
+bool model_at_open_transaction(const struct model_offset *o);
+/* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
+const char *model_progress_name(enum model_progress progress);
+/* Returns true for __remote_log_metadata and the topics that have Metadata's IsInternal flag. Any
+ * client may create a topic whose name starts with two underscores, so the name does not tell. */
+bool model_topic_is_internal(const struct model *m, const char *name);
+/* Returns true if `pattern` is the topic's name, or a shell pattern such as "orders.*" that matches
+ * it. Only its exact name selects an internal topic. */
+bool model_topic_matches(const struct model_topic *t, const char *pattern);
+/* Returns a display name such as "up", "slow", "fenced" or "missing". */
+const char *model_broker_state(const struct model_broker *b);
+struct model_broker *model_find_broker(const struct model *m, int32_t id);
+/* Returns NULL if the node is not a voter of the metadata quorum. */
+const struct model_voter *model_find_voter(const struct model *m, int32_t node);
+struct model_topic *model_find_topic(const struct model *m, const char *name);
+struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition);
+struct model_partition *model_find_partition(const struct model *m, const char *topic,
+                                             int32_t partition);
+/* Returns the partition of the internal `topic` that holds the state of a group or transactional
+ * id, or NULL if the topic is not listed. Source: Kafka's GroupCoordinatorService.partitionFor. */
+struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
+                                                    const char *key);
+/* Returns the partition of __share_group_state that holds a share group's state of `p`. Returns
+ * NULL for other groups, if `p` is NULL, or if that topic is not listed. Source: KIP-932. */
+struct model_partition *model_share_state_partition(const struct model *m,
+                                                    const struct model_group *g,
+                                                    const struct model_partition *p);
+struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
+/* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
+ * yet. */
+struct model_settings *model_find_settings(const struct model *m, const char *topic,
+                                           int32_t broker);
+/* Returns the configs of the same resource as `key`, or NULL. */
+struct model_settings *model_find_settings_of(const struct model *m,
+                                              const struct model_settings *key);
+const struct model_feature *model_find_feature(const struct model *m, const char *name);
+struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
+struct model_group *model_find_group(const struct model *m, const char *group);
+/* Returns the group's offset entry for a partition, or NULL. Only the first `count` entries are
+ * searched, and they must be sorted. */
+struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
+                                       int32_t partition);
+
+/* Returns the offset's partition, or NULL. *topic starts as NULL, and saves the search for the
+ * topic of a group's consecutive offsets. */
+struct model_partition *model_consumed_partition(const struct model *m,
+                                                 const struct model_offset *o,
+                                                 const struct model_topic **topic);
+/* Returns true if the leader keeps the partition's offsets up to date with DescribeStatistics. */
+bool model_partition_is_reported(const struct model_partition *p);
+/* Returns true if the coordinator does so for the group's offsets, and its members are unchanged.
+ */
+bool model_group_is_current(const struct model_group *g);
+
+/* A partition's health, from best to worst. */
+enum model_fault {
+    MODEL_HEALTHY,
+    MODEL_UNDER_REPLICATED, /* A replica is outside the ISR, ignoring those being added. */
+    MODEL_UNDER_MIN_ISR,    /* The ISR is smaller than min(min.insync.replicas, replicas). */
+    MODEL_OFFLINE           /* The partition has no leader. */
+};
+enum model_fault model_partition_fault(const struct model_partition *p);
+/* Returns the worst fault among the topic's partitions, and counts the faulty partitions. */
+enum model_fault model_worst_fault(const struct model_topic *t, int *faulty);
+const char *model_fault_name(enum model_fault fault);
+int model_in_sync_count(const struct model_partition *p);
+/* Returns true if the replica is outside the ISR and no reassignment explains that. */
+bool model_replica_is_missing(const struct model_replica *r);
+/* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
+bool model_under_replicated(const struct model_partition *p);
+bool model_is_reassigning(const struct model_partition *p);
+/* Returns the number of replicas, excluding those that a reassignment is adding. */
+int model_replication_factor(const struct model_partition *p);
+/* Returns MODEL_UNKNOWN for a topic without partitions. */
+int64_t model_lowest_replication_factor(const struct model_topic *t);
+/* Returns true if the leader is the first replica in the assignment. */
+bool model_leader_is_preferred(const struct model_partition *p);
+/* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */
+const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r);
+/* Returns the replica's writable progress, allocating it on first use. */
+struct model_replica_progress *model_set_replica_progress(struct model *draft,
+                                                          struct model_replica *r);
+
+struct model_lag {
+    int64_t records; /* Offsets behind the leader's log end offset; never negative. */
+    /* The time of this lag measurement: the earlier of the times at which the leader's and the
+     * follower's offsets were read. It is 0 if either offset is unknown. */
+    int64_t taken_ms;
+    /* The lag's margin of error, in records: 0 if the follower is known to lack that many records,
+     * and the whole lag if it is only an upper bound or may be in flight. */
+    int64_t noise;
+};
+/* Returns how far replica `r` is behind the partition's leader. */
+struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
+/* Returns the largest follower lag in a partition. It returns 0 only if every
+ * follower is known to be caught up. The result may be unavailable; check it with model_known(). */
+int64_t model_worst_lag(const struct model_partition *p);
+
+/* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
+ * to have no lag. The result may be unavailable; check it with model_known(). */
+int64_t model_group_lag(const struct model_group *g);
+/* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
+bool model_group_is_rebalancing(const struct model_group *g);
+
+/* Returns the disk usage of the directory's volume, or MODEL_UNKNOWN. */
+int64_t model_dir_used_percent(const struct model_dir *d);
+
+struct model_counts {
+    int64_t brokers; /* The number of live brokers. */
+    int64_t brokers_missing;
+    int64_t topics;
+    int64_t partitions;
+    int64_t offline;
+    int64_t under_min_isr; /* Partitions under min ISR, including offline ones. */
+    /* Under-replicated partitions, which may also be counted as offline or under min ISR. */
+    int64_t under_replicated;
+    int64_t not_preferred;
+    int64_t groups;
+};
+/* Counts the cluster's brokers, topics, partitions and groups. A count is MODEL_UNKNOWN or
+ * MODEL_DENIED if its data has not been fetched. */
+struct model_counts model_count(const struct model *m);
+
+/* Caches the health condition counts so that redraws are cheap. Called by model_freeze(). */
+void model_count_reasons(struct model *draft);
+
+/* Returns the time of the latest poll, successful or not. Ages on screen are relative to this
+ * time. */
+int64_t model_now_ms(const struct model *m);
+
+/* The categories of data that must be polled to evaluate the cluster's health. */
+enum {
+    MODEL_HEALTH_PARTS =
+        1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
+};
+/* Those that the overview and `cluster describe` summarize. */
+enum {
+    MODEL_OVERVIEW_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS |
+                           1u << MODEL_QUORUM | 1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS |
+                           1u << MODEL_LOG_DIRS
+};
+/* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
+ * data that could reveal one is missing. */
+enum model_health model_evaluate_health(const struct model *m);
+/* Does the same as if the conditions from `ignored` on did not hold. */
+enum model_health model_evaluate_health_without(const struct model *m,
+                                                enum model_reason_id ignored);
+
+/* One health condition, with the text shown to the operator. */
+struct model_reason {
+    enum model_reason_id id;
+    /* OK means that the condition is only informational; UNKNOWN means that data could not be
+     * fetched. */
+    enum model_health severity;
+    int64_t count;    /* The number of affected objects, or 0 if not applicable. */
+    int64_t since_ms; /* When the console first saw the condition, or 0 if that is unknown. */
+    /* A label such as "partitions offline". It is valid until the model is freed. */
+    const char *what;
+    char named[64];     /* A label with broker ids, such as "broker 3 missing", or "". */
+    const char *cause;  /* The likely cause, or "". */
+    const char *advice; /* The suggested remedy, or "". */
+};
+enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
+/* Fills `out` with the current health conditions, most severe first, and returns their number. */
+int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS]);
+/* Formats a condition, such as "partitions offline: 12", and returns `out`. */
+char *model_reason_text(const struct model_reason *r, char *out, size_t size);
+/* Returns a short name such as "offline" or "fenced", or "" for MODEL_REASON_NONE. */
+const char *model_reason_name(enum model_reason_id id);
+/* Each predicate tests whether a health condition affects an object. MODEL_REASON_NONE matches
+ * every object. */
+bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p);
+bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t);
+bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b);
+bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d);
+bool model_reason_of_group(enum model_reason_id id, const struct model_group *g);
+bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
+                           const struct model_voter *v);
+/* Returns true if the voter is the quorum leader or has recently fetched from it. */
+bool model_voter_is_active(const struct model *m, const struct model_voter *v);
+/* These test a voter other than the leader: whether it has stopped fetching, and whether it fetches
+ * but does not catch up. */
+bool model_voter_is_unresponsive(const struct model *m, const struct model_voter *v);
+bool model_voter_is_behind(const struct model *m, const struct model_voter *v);
+/* A stricter test for deciding whether another voter may stop: a node that has just died still
+ * counts as active for some seconds. Returns false for an observer. */
+bool model_voter_is_dependable(const struct model *m, const struct model_voter *v);
+struct model_voters {
+    int all;
+    int active;
+    int unreachable; /* Voters that are also brokers, and are down or unresponsive as such. */
+};
+/* Returns true if the cluster has no active controller. */
+bool model_quorum_is_lost(const struct model *m);
+struct model_voters model_count_voters(const struct model *m);
+/* Returns "ok", "warning", "critical" or "unknown". */
+const char *model_health_name(enum model_health v);
+/* Returns the label for a health problem's severity: "notice", "warning", "critical" or
+ * "unknown". */
+const char *model_severity_name(enum model_health severity);
+
+/* Returns true if the broker exists and is alive. */
+bool model_broker_is_alive(const struct model *m, int32_t id);
+int model_live_broker_count(const struct model *m);
+/* Returns one of a broker's configs, or NULL if it is not listed or has not been read. */
+const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
+                                                 const char *name);
+
+/* Declares `p` as a pointer to each partition of each topic in turn. The body must not `break`. */
+#define FOR_EACH_PARTITION(p, m)                                                                   \
+    FOR_EACH(p##_topic, (m)->topics, (m)->topic_count)                                             \
+        FOR_EACH(p, p##_topic->partitions, p##_topic->partition_count)

@@ -1,0 +1,135 @@
+/* The grammar of commands, "NOUN VERB ARGUMENTS", which the shell and the `:` prompt share.
+ *
+ * This file defines a row of the command table and the lookups. The rows themselves are in
+ * console/app/command_table.c, because they point at functions of every module. */
+#pragma once
+
+#include "console/base/text_format.h"
+
+struct action_ops;
+struct command_call;
+struct options;
+struct ui;
+struct view_ops;
+
+enum { COMMANDS_MAX_WORDS = 24 }; /* The most words in a command, including its name. */
+
+enum command_where { COMMAND_IN_SHELL = 1, COMMAND_AT_PROMPT = 2 };
+
+/* What a command needs from the cluster. */
+enum command_access {
+    COMMAND_READS,
+    COMMAND_WRITES,    /* Implied by `action`. */
+    COMMAND_LOCAL,     /* It reads only local files, so no password is asked for. */
+    COMMAND_STANDALONE /* It does not read console.ini either, and takes no general option. */
+};
+
+struct command {
+    const char *name; /* "NOUN VERB", or one word. */
+    /* The arguments, from which their allowed number follows: "[X]" is optional and "..." repeats.
+     * Placeholders such as TOPIC select the candidates of Tab completion. */
+    const char *synopsis;
+    const char *help;
+
+    /* What the command does. `action` and `view` work both in the shell and at the prompt, unless
+     * `run` (for the shell) or `prompt` replaces them. */
+    const struct action_ops *action;
+    /* These replace `action`, `synopsis` and `help` if the first argument is @FILE; they may be
+     * NULL. */
+    const struct action_ops *file_action;
+    const char *file_synopsis;
+    const char *file_help;
+    /* Replaces `synopsis` if a partition is given as two arguments, as in 0.10.0. May be NULL. */
+    const char *former_synopsis;
+    const struct view_ops *view;
+    int (*run)(const struct options *o); /* Returns the exit status. */
+    void (*prompt)(struct ui *ui, const struct command_call *call);
+    const struct view_ops *prompt_view; /* The view that `prompt` opens, if `view` is NULL. */
+    bool opens_console;                 /* In the shell, it starts the interactive console. */
+
+    /* The long options that it accepts, separated by spaces, besides the general ones. An action
+     * also accepts --dry-run and --confirm, and a view --replay. */
+    const char *options;
+    const char *formats; /* Values of --format besides table and json. A view also has csv. */
+    /* Validates the arguments and options in the shell, and may rewrite them. May be NULL. */
+    enum err (*prepare)(struct options *o, struct err_text *text);
+    enum command_access access;
+    bool is_check; /* Exit status 2 means "critical", so invalid arguments exit with 3. */
+
+    const char *confirm; /* For the help: the name that --confirm must repeat, or NULL. */
+    const char *example; /* Example arguments, or NULL. */
+};
+
+struct command_noun {
+    const char *name;
+    const char *summary;
+};
+
+/* Another name of a command. */
+struct command_alias {
+    const char *name;
+    const char *command;
+};
+
+/* Each array ends with a row whose first member is NULL. */
+struct grammar {
+    const struct command *commands;
+    const struct command_noun *nouns;
+    const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
+    /* These keep working, but help, completion and suggestions omit them. */
+    const struct command_alias *former_names;
+    /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
+    void (*run_with_options)(struct ui *ui, const struct command_call *call);
+};
+
+/* A command with its arguments. It borrows the words from which it was resolved. */
+struct command_call {
+    const struct command *command;
+    const char *const *words; /* The arguments after the command's name. */
+    int count;
+    const char *text; /* At the prompt, the arguments as they were typed. */
+};
+
+/* Finds the command or alias that `words` starts with, wherever it is available. Returns false if
+ * there is none. The number of arguments is not checked. */
+bool command_resolve(const struct grammar *g, const char *const words[], int count,
+                     struct command_call *out);
+/* These return NULL if there is no such name. They ignore short forms; a former name gives its
+ * command. */
+const struct command *command_named(const struct grammar *g, const char *name);
+const struct command_noun *command_noun_named(const struct grammar *g, const char *name);
+
+/* Returns the row as it applies to these arguments, which may select its form for a file or its
+ * former synopsis. */
+struct command command_form(const struct command *c, const char *const words[], int count);
+bool command_is_available(const struct command *c, enum command_where where);
+bool command_is_action(const struct command *c);
+/* Returns the view that the command opens at the prompt, or NULL. */
+const struct view_ops *command_view(const struct command *c);
+/* Returns the command's verb if its noun is `noun`, otherwise NULL. */
+const char *command_verb(const struct command *c, const char *noun);
+/* Returns true if `word` is in `list`, which is separated by spaces and may be NULL. */
+bool command_list_contains(const char *list, const char *word);
+
+/* Returns true if `word` is an option, and not an argument such as the negative number -20. */
+bool command_word_is_option(const char *word);
+
+/* Formats the name and the synopsis, and returns `out`. */
+char *command_usage(const struct command *c, char out[TEXT_MAX]);
+/* Appends "; short form: A or B" to `out` if the command has aliases. */
+void command_append_aliases(const struct grammar *g, const struct command *c, char out[TEXT_MAX]);
+/* Writes "usage: ..." to `text`. Returns true if the synopsis allows `count` arguments. */
+bool command_check_count(const struct command *c, int count, struct err_text *text);
+/* Parses a BROKER argument. Returns false and sets `text` if it is not a broker id. */
+bool command_parse_broker(const char *word, int32_t *out, struct err_text *text);
+/* Explains why `words` (at least one) is not a command, and suggests the nearest one. Returns
+ * false if none is near. */
+bool command_explain_unknown(const struct grammar *g, enum command_where where,
+                             const char *const words[], int count, struct err_text *text);
+/* Returns the name of the command that shares the most words with `typed`, which spaces or hyphens
+ * separate. Returns NULL if no command's verb has one of the words. */
+const char *command_find_by_keywords(const struct grammar *g, enum command_where where,
+                                     const char *typed);
+/* Returns the number of typing mistakes that turn `name` into `typed`, or -1 if they differ too
+ * much. An abbreviation counts as one mistake. */
+int command_typo_count(const char *typed, const char *name);

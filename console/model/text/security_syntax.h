@@ -1,0 +1,78 @@
+/* The syntax of the user, acl, quota and policy commands, and of the names of security entries.
+ *
+ * In any name, %XX stands for the byte with that hexadecimal value. This makes every name one word,
+ * and distinguishes a literal asterisk from a prefix or a default. Results are allocated in
+ * `arena`. */
+#pragma once
+
+#include "console/model/snapshot/security.h"
+
+enum { SECURITY_LINE_BYTES = 1024 };
+
+struct quota_entity_info {
+    const char *word;     /* In commands. */
+    const char *type;     /* In requests (KIP-546). */
+    const char *cli_type; /* In kafka-configs.sh. */
+};
+extern const struct quota_entity_info quota_entities[QUOTA_ENTITIES];
+
+struct quota_info {
+    const char *key;
+    const char *alias;
+    const char *unit; /* NULL for bytes per second. */
+    const char *meaning;
+    bool per_ip;
+};
+/* Looks up a quota by its key or alias. Returns NULL if it is unknown. */
+const struct quota_info *quota_info_of(const char *name);
+/* Returns the value of a quota's entry, from which strtod() restores the exact limit. */
+const char *quota_value(struct arena *arena, double limit);
+/* Appends the value of a quota's entry with its unit, as in "10 MB/s". */
+void quota_format(const char *key, const char *value, char out[TEXT_MAX]);
+
+/* Gives the numbers in a rule's value their units, as in "1h..7d". `policy set` accepts that. */
+const char *policy_format(struct arena *arena, const char *rule, const char *value);
+
+const char *security_escape(struct arena *arena, const char *name);
+const char *security_unescape(struct arena *arena, const char *word);
+/* Returns the word for a resource type, which is also the option of kafka-acls.sh. */
+const char *security_resource_type_word(int type);
+/* Formats a resource pattern, as in "topic:orders", "group:billing-*" or "cluster". */
+const char *security_resource_word(struct arena *arena, const struct acl *acl);
+/* Sets the part of e->entity that has this type in requests. A NULL name is the default. */
+void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
+                         const char *name);
+/* Derives e->name from the fields of the entry's kind, and e->principal for an ACL or a quota. */
+void security_name_entry(struct arena *arena, struct security_entry *e);
+/* Reverses security_name_entry(), leaving the value NULL. Returns false for a malformed name. */
+bool security_parse_name(struct arena *arena, const char *name, struct security_entry *out);
+/* Returns the command that deletes exactly this entry. */
+const char *security_delete_command(struct arena *arena, const struct security_entry *e);
+
+enum security_verb {
+    SECURITY_LIST,
+    SECURITY_SET, /* user create, acl allow, acl deny, quota set and policy set */
+    SECURITY_PASSWORD,
+    SECURITY_DELETE,
+    SECURITY_EXPLAIN
+};
+
+struct security_command {
+    enum security_kind kind;
+    enum security_verb verb;
+    /* For SECURITY_SET, the entries to write. Otherwise they are unnamed filters, in which NULL and
+     * ACL_ANY match everything. There is at least one. */
+    struct security_list entries;
+};
+
+/* Joins arguments into a line, escaping their spaces. Returns false and sets `text` if an argument
+ * is empty or the line is too long. */
+bool security_join(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
+                   struct err_text *text);
+/* Parses a line such as "acl allow alice read topic:orders". Returns false and sets `text`, which
+ * may be NULL, if it is invalid. */
+bool security_parse_command(struct arena *arena, const char *line, struct security_command *out,
+                            struct err_text *text);
+/* Returns true if one of the command's filters matches. Only a listing also selects the entries
+ * that apply indirectly, through a prefix, a wildcard or a default. */
+bool security_command_selects(const struct security_command *c, const struct security_entry *e);
