@@ -3,20 +3,17 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/settings_tables.h"
 
-static const struct setting_def *const BROKER_PARTS[] = {
-    table_cluster, table_group,    table_log,          table_object_store,
-    table_remote,  table_security, table_self_healing, table_server,
-};
-static const struct setting_def *const TOPIC_PARTS[] = {table_topic};
-static const struct setting_def *const GROUP_PARTS[] = {table_per_group};
-
 struct broker_settings *broker_settings_new(void)
 {
     struct broker_settings *bs = mem_zalloc(sizeof *bs);
-    bs->broker_table = settings_table_new(BROKER_PARTS, ARRAY_LENGTH(BROKER_PARTS));
+    topic_defs_create(bs);
+    const struct setting_def *const parts[] = {table_cluster,      table_group,  table_log,
+                                               table_object_store, table_remote, table_security,
+                                               table_self_healing, table_server, bs->synonym_defs};
+    bs->broker_table = settings_table_new(parts, ARRAY_LENGTH(parts));
     settings_table_scope(bs->broker_table, "listener.name.");
-    bs->topic_table = settings_table_new(TOPIC_PARTS, ARRAY_LENGTH(TOPIC_PARTS));
-    bs->group_table = settings_table_new(GROUP_PARTS, ARRAY_LENGTH(GROUP_PARTS));
+    bs->topic_table = settings_table_new((const struct setting_def *[]){bs->topic_defs}, 1);
+    bs->group_table = settings_table_new((const struct setting_def *[]){table_per_group}, 1);
     bs->subscription_table =
         settings_table_new((const struct setting_def *[]){table_subscription}, 1);
     bs->values = settings_new(bs->broker_table);
@@ -47,6 +44,8 @@ void broker_settings_free(struct broker_settings *bs)
     settings_table_free(bs->subscription_table);
     settings_table_free(bs->topic_table);
     settings_table_free(bs->broker_table);
+    mem_free(bs->topic_defs);
+    mem_free(bs->synonym_defs);
     mem_free(bs);
 }
 

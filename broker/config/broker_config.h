@@ -9,6 +9,7 @@
 #pragma once
 
 #include "broker/config/endpoints.h"
+#include "broker/config/topic/topic_settings.h"
 
 /* Maximum lengths of `listeners`, and of the voter and bootstrap server lists. */
 enum { BROKER_LISTENERS_MAX = 8, BROKER_VOTERS_MAX = 15 };
@@ -72,6 +73,8 @@ struct broker_settings {
     struct settings_table *group_table;
     struct settings_table *subscription_table; /* Of client metrics subscriptions. */
     struct settings_table *topic_table;
+    /* What topic_setting_rows adds to topic_table and broker_table. Each ends with a NULL name. */
+    struct setting_def *topic_defs, *synonym_defs;
     char *jaas_file;       /* The contents of the static JAAS file, or NULL. */
     char **topic_defaults; /* The default of each topic setting, in the order of topic_table. */
 };
@@ -195,56 +198,6 @@ void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx);
 /* Appends the documentation of all settings to the manual page in `to`. */
 void broker_settings_man(const struct broker_settings *bs, struct bytes *to);
-
-/* The values of compression.type. The non-negative values equal the codec ids in a record batch's
- * attributes. */
-enum topic_compression {
-    TOPIC_COMPRESSION_PRODUCER = -1, /* keep the producer's codec */
-    TOPIC_COMPRESSION_NONE = 0,
-    TOPIC_COMPRESSION_GZIP = 1,
-    TOPIC_COMPRESSION_SNAPPY = 2,
-    TOPIC_COMPRESSION_LZ4 = 3,
-    TOPIC_COMPRESSION_ZSTD = 4,
-};
-
-/* A topic's effective settings. Fields are named after Kafka's topic settings. */
-struct topic_settings {
-    bool cleanup_delete; /* True if cleanup.policy includes "delete". */
-    bool cleanup_compact;
-    enum topic_compression compression_type;
-    int32_t compression_gzip_level; /* -1 is zlib's default */
-    int32_t compression_lz4_level;
-    int32_t compression_zstd_level;
-    int64_t delete_retention_ms;
-    int64_t file_delete_delay_ms;
-    int64_t flush_messages; /* defaults to 1; Apache Kafka's default is 9223372036854775807 */
-    int64_t flush_ms;
-    int32_t index_interval_bytes;
-    int64_t max_compaction_lag_ms;
-    int32_t max_decompressed_message_bytes; /* The size limit for one record after decompression. */
-    int32_t max_message_bytes;
-    int64_t message_timestamp_after_max_ms;
-    int64_t message_timestamp_before_max_ms;
-    bool log_append_time; /* True if message.timestamp.type is LogAppendTime. */
-    double min_cleanable_dirty_ratio;
-    int64_t min_compaction_lag_ms;
-    int32_t min_insync_replicas;
-    bool unclean_leader_election_enable;
-    bool remote_storage_enable;
-    bool remote_log_copy_disable;
-    bool remote_log_delete_on_disable;
-    int64_t backup_target_ms;      /* -1: none */
-    int64_t remote_copy_lag_bytes; /* -1: the local retention */
-    int64_t remote_copy_lag_ms;    /* -1: the local retention */
-    int64_t local_retention_bytes; /* -1: no limit; -2: retention_bytes */
-    int64_t local_retention_ms;    /* -1: no limit; -2: retention_ms */
-    int64_t retention_bytes;       /* -1: no limit */
-    int64_t retention_ms;          /* -1: no limit */
-    int32_t segment_bytes;
-    int32_t segment_index_bytes;
-    int64_t segment_jitter_ms;
-    int64_t segment_ms;
-};
 
 /* Returns a topic's effective settings by applying its overrides to the broker's defaults. An
  * override that cannot be parsed, such as one that another version wrote, is ignored. */

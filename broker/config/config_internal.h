@@ -9,15 +9,6 @@ struct config_report;
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
 
-enum { TOPIC_SYNONYMS_MAX = 3 };
-
-/* A broker setting that provides the default of a topic setting. `scale` converts the broker
- * setting's unit to the topic setting's, for example hours to milliseconds. */
-struct topic_synonym {
-    const char *name;
-    int64_t scale;
-};
-
 /* Parses a controller's address. As in Kafka, a prefix such as CONTROLLER:// is ignored. */
 bool peer_address_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port);
 /* Returns the mechanism in the name listener.name.LISTENER.MECHANISM.sasl.jaas.config. */
@@ -65,13 +56,15 @@ struct setting_list setting_list_copy(struct setting_list list, struct arena *ar
  * unchanged if it cannot be parsed. */
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);
 
-/* Returns the broker settings that provide the default of topic setting `name`, or NULL if there
- * are none. The array is in order of precedence and ends with a NULL name. */
-const struct topic_synonym *topic_synonyms(const char *name);
+/* Fills topic_defs and synonym_defs. */
+void topic_defs_create(struct broker_settings *bs);
+/* Returns the broker settings that provide the default of topic setting `name`, which must exist.
+ * The array is in order of precedence, ends with NULL, and may be empty. */
+const char *const *topic_synonyms(const char *name);
 /* Returns the broker setting `name` followed by its lower-precedence synonyms, for example
  * log.roll.ms and log.roll.hours. Returns NULL if `name` is not the default for any topic
  * setting. */
-const struct topic_synonym *broker_synonyms(const char *name);
+const char *const *broker_synonyms(const char *name);
 void topic_defaults_free(struct broker_settings *bs);
 
 /* Checks that the files which the rsm.config.* settings name can be read. */

@@ -63,13 +63,13 @@ static const char *value_from(const struct setting_info *info, enum config_sourc
 
 /* Appends a synonym entry to `view` for each broker setting in `names` that has a value in one of
  * the config sources `first` to `last`. */
-static void add_broker_synonyms(const struct broker_settings *bs, const struct topic_synonym *names,
+static void add_broker_synonyms(const struct broker_settings *bs, const char *const *names,
                                 enum config_source first, enum config_source last,
                                 struct config_view *view)
 {
     for (enum config_source source = first; source <= last; source++) {
-        for (const struct topic_synonym *s = names; s != NULL && s->name != NULL; s++) {
-            struct setting_info info = info_of(bs, s->name);
+        for (const char *const *name = names; *name != NULL; name++) {
+            struct setting_info info = info_of(bs, *name);
             const char *value = value_from(&info, source);
             if (value != NULL) {
                 add_synonym(view, info.name, value, source);
@@ -112,9 +112,8 @@ static struct config_view view_broker(const struct broker_settings *bs, const ch
         .sensitive = sensitive,
         .type = kafka_type(info.def->type),
     };
-    const struct topic_synonym own[] = {
-        {info.name, 1}, {is_scoped(&info) ? info.def->name : NULL, 1}, {NULL, 0}};
-    const struct topic_synonym *names = broker_synonyms(name);
+    const char *const own[] = {info.name, is_scoped(&info) ? info.def->name : NULL, NULL};
+    const char *const *names = broker_synonyms(name);
     add_broker_synonyms(bs, names != NULL ? names : own, first, last, &view);
     trim_synonyms(&view, name);
     return view;
@@ -187,9 +186,9 @@ void topic_configs_describe(const struct broker_settings *bs, config_override_of
         }
         struct config_view view =
             view_topic(bs, i, override_of != NULL ? override_of(ctx, name) : NULL);
-        const struct topic_synonym *synonyms = topic_synonyms(name);
-        if (synonyms != NULL) {
-            trim_synonyms(&view, synonyms[0].name);
+        const char *primary = topic_synonyms(name)[0];
+        if (primary != NULL) {
+            trim_synonyms(&view, primary);
         }
         visit_if_listed(&view, visitor);
     }
@@ -200,14 +199,13 @@ void group_configs_describe(const struct broker_settings *bs, config_override_of
 {
     for (size_t i = 0; i < settings_table_count(bs->group_table); i++) {
         const struct setting_def *def = settings_table_at(bs->group_table, i);
-        const struct topic_synonym defaults[] = {{group_broker_synonym(bs, def->name), 1},
-                                                 {NULL, 0}};
+        const char *const defaults[] = {group_broker_synonym(bs, def->name), NULL};
         const char *override = override_of(ctx, def->name);
         struct config_view view = {.def = def, .name = def->name, .type = kafka_type(def->type)};
         if (override != NULL) {
             add_synonym(&view, def->name, override, CONFIG_SOURCE_GROUP);
         }
-        if (defaults[0].name == NULL) {
+        if (defaults[0] == NULL) {
             add_synonym(&view, def->name, def->default_text, CONFIG_SOURCE_DEFAULT);
         }
         add_broker_synonyms(bs, defaults, CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DEFAULT,

@@ -1,4 +1,5 @@
-/* Broker settings: logs and topics. Sorted by name. */
+/* Broker settings: logs and topics. Sorted by name. The broker settings that supply the defaults of
+ * topic settings are generated from topic/topic_setting_table.h. */
 #include "broker/config/settings_tables.h"
 
 #include "broker/config/settings_table_macros.h"
@@ -7,17 +8,6 @@ const struct setting_def table_log[] = {
     TEXT("auto.create.topics.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether the broker automatically creates a topic when a client requests "
          "metadata for a topic that does not exist."),
-    CHOICE("compression.gzip.level", INT, "-1", "-1|1|2|3|4|5|6|7|8|9", IMPLEMENTED, CLUSTER,
-           "The compression level that the broker uses when compression.type is gzip. A value of "
-           "-1 selects zlib's default level."),
-    NUMBER("compression.lz4.level", INT, "9", 1, 17, "", IMPLEMENTED, CLUSTER,
-           "The compression level that the broker uses when compression.type is lz4."),
-    CHOICE("compression.type", STRING, "producer", "uncompressed|zstd|lz4|snappy|gzip|producer",
-           IMPLEMENTED, CLUSTER,
-           "The compression codec with which the broker stores record batches. The value "
-           "'producer' keeps the codec that the producer used."),
-    NUMBER("compression.zstd.level", INT, "3", -131072, 22, "", IMPLEMENTED, CLUSTER,
-           "The compression level that the broker uses when compression.type is zstd."),
     TEXT("cordoned.log.dirs", LIST, "", IMPLEMENTED, PER_BROKER,
          "The entries of log.dirs that receive no new replicas, or * for all of them."),
     TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(USE_POLICIES), 0,
@@ -49,10 +39,6 @@ const struct setting_def table_log[] = {
            IMPLEMENTED, CLUSTER,
            "The amount of memory for the offset map, which the log cleaner uses to find the latest "
            "record for each key."),
-    NUMBER("log.cleaner.delete.retention.ms", LONG, "86400000", 0, INT64_MAX, "ms", IMPLEMENTED,
-           CLUSTER,
-           "Specifies how long a compacted topic keeps tombstones (records with a null value) "
-           "before the log cleaner removes them."),
     TEXT("log.cleaner.enable", BOOL, "true", IMPLEMENTED, 0,
          "Controls whether the broker runs the log cleaner, which compacts the topics that have "
          "cleanup.policy=compact."),
@@ -64,15 +50,6 @@ const struct setting_def table_log[] = {
          IMPLEMENTED, CLUSTER,
          "The maximum combined rate, in bytes per second, at which the log cleaner reads and "
          "writes."),
-    NUMBER("log.cleaner.max.compaction.lag.ms", LONG, "9223372036854775807", 1, INT64_MAX, "ms",
-           IMPLEMENTED, CLUSTER,
-           "The maximum time that a record may remain uncompacted before its log becomes eligible "
-           "for compaction."),
-    REAL("log.cleaner.min.cleanable.ratio", "0.5", 0, 1, "", IMPLEMENTED, CLUSTER,
-         "The minimum fraction of a log that must be dirty (not yet compacted) before the log "
-         "cleaner compacts that log."),
-    NUMBER("log.cleaner.min.compaction.lag.ms", LONG, "0", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "The minimum age that a record must reach before log compaction may remove it."),
     NUMBER(
         "log.cleaner.replica.timeout.ms", LONG, "604800000", 0, INT64_MAX, "ms", IMPLEMENTED,
         OURS | UNLISTED,
@@ -83,9 +60,6 @@ const struct setting_def table_log[] = {
            "The number of logs that each log directory compacts at once. They share "
            "log.cleaner.dedupe.buffer.size and the I/O limit. If this is not set, the broker uses "
            "one per four CPUs, provided that each gets 64 MiB of that buffer."),
-    CHOICE("log.cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, CLUSTER,
-           "The policy for removing old records: 'delete' discards segments by age or size, and "
-           "'compact' keeps the latest record for each key. Both may be listed."),
     TEXT("log.dir", LIST, "barnabas-data", IMPLEMENTED, 0,
          "The directory in which the broker stores partition logs if log.dirs is not set."),
     NUMBER("log.dir.failure.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
@@ -104,13 +78,6 @@ const struct setting_def table_log[] = {
         "log.dirs.state.file", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
         "A file, on none of the data disks, in which the node lists its formatted log directories. "
         "A listed directory that is empty counts as a missing disk. The systemd units set this."),
-    NUMBER("log.flush.interval.messages", LONG, "1", 1, INT64_MAX, "", IMPLEMENTED, CLUSTER,
-           "The number of records that may be appended to a partition before its log is flushed to "
-           "disk with fsync. With a value of 1, every write is flushed before it is acknowledged. "
-           "Apache Kafka's default is 9223372036854775807."),
-    NUMBER("log.flush.interval.ms", LONG, NULL, 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "The maximum time that an appended record may wait before it is flushed to disk. If "
-           "this is not set, log.flush.scheduler.interval.ms is used."),
     NUMBER("log.flush.offset.checkpoint.interval.ms", INT, "60000", 0, INT32_MAX, "ms", IMPLEMENTED,
            0,
            "Specifies how often the broker checkpoints the recovery point of each log, which is "
@@ -122,12 +89,6 @@ const struct setting_def table_log[] = {
            IMPLEMENTED, 0,
            "Specifies how often the broker writes the log start offset of each partition to a "
            "checkpoint file."),
-    NUMBER("log.index.interval.bytes", INT, "4096", 0, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "The number of bytes that are appended to a log segment before the next entry is added "
-           "to its offset index."),
-    NUMBER("log.index.size.max.bytes", INT, "10485760", 4, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "The maximum size of a segment's index file. The log rolls to a new segment when an "
-           "index is full."),
     NUMBER("log.initial.task.delay.ms", LONG, "30000", 0, INT64_MAX, "ms", IGNORED, HIDDEN,
            "Specifies how long the broker waits after startup before it begins periodic log tasks "
            "such as retention and flushing."),
@@ -136,24 +97,6 @@ const struct setting_def table_log[] = {
            "The size of each log directory's write-ahead journal, which makes small writes durable "
            "sooner than syncing their segments does. The file takes at least 64 KiB, and otherwise "
            "at most a 16th of its volume. A value of 0 disables the journal."),
-    NUMBER("log.message.timestamp.after.max.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED,
-           CLUSTER,
-           "Specifies how far a record's timestamp may be ahead of the broker's clock. The broker "
-           "rejects records that exceed this limit."),
-    NUMBER("log.message.timestamp.before.max.ms", LONG, "9223372036854775807", 0, INT64_MAX, "ms",
-           IMPLEMENTED, CLUSTER,
-           "Specifies how far a record's timestamp may be behind the broker's clock. The broker "
-           "rejects records that exceed this limit."),
-    CHOICE(
-        "log.message.timestamp.type", STRING, "CreateTime", "CreateTime|LogAppendTime", IMPLEMENTED,
-        CLUSTER,
-        "Controls whether records keep the producer's timestamp or get the broker's append time."),
-    TEXT(
-        "log.preallocate", BOOL, "false", IGNORED, CLUSTER,
-        "Controls whether the broker preallocates the file of a new log segment at its full size."),
-    NUMBER("log.retention.bytes", LONG, "-1", 0, 0, "bytes", IMPLEMENTED, CLUSTER,
-           "The maximum size of a partition's log before its oldest segments are deleted. A value "
-           "of -1 means no limit."),
     NUMBER("log.retention.check.interval.ms", LONG, "300000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how often the broker checks for log segments that have exceeded their "
            "retention time or size."),
@@ -172,11 +115,6 @@ const struct setting_def table_log[] = {
     NUMBER("log.roll.jitter.hours", INT, "0", 0, INT32_MAX, "hours", IMPLEMENTED, 0,
            "The maximum random jitter, in hours, that is subtracted from the segment roll time. "
            "This applies only if log.roll.jitter.ms is not set."),
-    NUMBER("log.roll.jitter.ms", LONG, NULL, 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "The maximum random jitter that is subtracted from the segment roll time, so that "
-           "partitions do not all roll their segments at once."),
-    NUMBER("log.roll.ms", LONG, NULL, 1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "The maximum age of the active segment before the log rolls to a new segment."),
     NUMBER("log.scrubber.backoff.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how long the scrubber of a log directory waits between the end of one pass "
@@ -185,26 +123,12 @@ const struct setting_def table_log[] = {
            IMPLEMENTED, CLUSTER | OURS | UNLISTED,
            "The rate at which the scrubber of each log directory rereads stored data from the disk "
            "to find damage. A value of 0 disables the scrubber."),
-    NUMBER("log.segment.bytes", INT, "1073741824", 1048576, INT32_MAX, "bytes", IMPLEMENTED,
-           CLUSTER, "The maximum size of a segment file before the log rolls to a new segment."),
-    NUMBER("log.segment.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "Specifies how long the files of a deleted log segment are kept before they are removed "
-           "from disk."),
     NUMBER("log.set.aside.retention.ms", LONG, "604800000", 0, INT64_MAX, "ms", IMPLEMENTED,
            OURS | UNLISTED,
            "Specifies how long a replica keeps the records that an unclean election has discarded, "
            "stray replicas that may have such records, and damaged bytes that were skipped. The "
            "topic's retention and DeleteRecords remove "
            "them sooner. With 0, discarded records are not kept."),
-    NUMBER("max.decompressed.message.bytes", INT, "2147483639", 1, 2147483639, "bytes", IMPLEMENTED,
-           CLUSTER,
-           "The maximum size that a single record in a compressed batch may have after it is "
-           "decompressed."),
-    NUMBER("message.max.bytes", INT, "1048588", 0, INT32_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "The maximum size of a record batch that the broker accepts from a producer."),
-    NUMBER("min.insync.replicas", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-           "The minimum number of in-sync replicas that a partition must have to accept a write "
-           "with acks=all."),
     NUMBER("num.partitions", INT, "1", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The number of partitions of a new topic if the request to create the topic does not "
            "specify it."),
@@ -214,9 +138,6 @@ const struct setting_def table_log[] = {
            "to 8."),
     NUMBER("num.replica.alter.log.dirs.threads", INT, NULL, 0, 0, "", IGNORED, 0,
            "The number of threads that move replicas between log directories."),
-    TEXT("unclean.leader.election.enable", BOOL, "false", IMPLEMENTED, CLUSTER,
-         "Controls whether an out-of-sync replica may become leader as a last resort. This can "
-         "lose records."),
     NUMBER("unclean.leader.election.interval.ms", LONG, "300000", 1, INT64_MAX, "ms", IGNORED,
            HIDDEN,
            "Specifies how often the controller checks for leaderless partitions that need an "

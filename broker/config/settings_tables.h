@@ -13,4 +13,3 @@ extern const struct setting_def table_security[];
 extern const struct setting_def table_self_healing[];
 extern const struct setting_def table_server[];
 extern const struct setting_def table_subscription[];
-extern const struct setting_def table_topic[];

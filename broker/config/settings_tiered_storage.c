@@ -11,28 +11,11 @@ const struct setting_def table_remote[] = {
     TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "true", IMPLEMENTED, CLUSTER,
          "Controls whether an empty follower starts replicating after the last offset in tiered "
          "storage, instead of at the start of the leader's local log."),
-    NUMBER("log.local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "The maximum size of a partition's local segments when tiered storage is enabled. A "
-           "value of -2 means that log.retention.bytes is used."),
-    NUMBER("log.local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "Specifies how long segments are kept on local disk when tiered storage is enabled. A "
-           "value of -2 means that log.retention.ms is used."),
-    NUMBER("log.remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IMPLEMENTED, CLUSTER,
-           "A segment is copied to remote storage when the local log has this many newer bytes, or "
-           "when it reaches the lag in time. A value of -1 means the local retention size."),
-    NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
-           "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
-           "A value of -1 means the local retention time."),
     NUMBER("remote.backup.election.timeout.ms", INT, "10000", 0, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how long the leader of a tiered or backed-up partition waits for the object "
            "store after an unclean election, to load the records that its log lacks. A value of 0 "
            "disables the comparison."),
-    NUMBER("remote.backup.history.ms", LONG, NULL, 0, INT64_MAX / 4, "ms", IMPLEMENTED,
-           CLUSTER | OURS | UNLISTED,
-           "Specifies how long the recovery points of topics with a backup target are kept. The "
-           "default is 7 days, but 0, which keeps only the newest point, in a cluster that was "
-           "created by Apache Kafka or by Barnabas 0.10.0 or earlier."),
     NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER | OURS | UNLISTED,
            "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "
@@ -40,10 +23,6 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.backup.target.min.ms", INT, "300000", 1, INT32_MAX, "ms", IMPLEMENTED,
            OURS | HIDDEN,
            "The lowest remote.backup.target.ms of a topic. This setting is intended for tests."),
-    NUMBER("remote.backup.target.ms", LONG, "-1", -1, INT32_MAX, "ms", IMPLEMENTED,
-           CLUSTER | OURS | UNLISTED,
-           "The backup target of the topics that have none of their own, at least 300000. A value "
-           "of -1 sets no target. It can only be set dynamically, for the whole cluster."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),

@@ -15,13 +15,13 @@ struct limits {
 static struct limits size_limits(const struct topic_settings *topic)
 {
     return (struct limits){"bytes", topic->retention_bytes, topic->local_retention_bytes,
-                           topic->remote_copy_lag_bytes};
+                           topic->copy_lag_bytes};
 }
 
 static struct limits time_limits(const struct topic_settings *topic)
 {
     return (struct limits){"ms", topic->retention_ms, topic->local_retention_ms,
-                           topic->remote_copy_lag_ms};
+                           topic->copy_lag_ms};
 }
 
 /* `prefix` is what the names of the settings begin with. */
@@ -77,7 +77,7 @@ enum err tiered_topic_config_check(const struct broker_settings *bs,
                         has_target ? "remote.backup.target.ms" : "remote.storage.enable");
     }
     int32_t min_ms = settings_int(bs->values, "remote.backup.target.min.ms");
-    if (has_target && (topic->backup_target_ms < min_ms || topic->remote_log_copy_disable)) {
+    if (has_target && (topic->backup_target_ms < min_ms || topic->remote_copy_disabled)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "remote.backup.target.ms must be at least %d, and needs "
                         "remote.log.copy.disable=false; -1 sets no target",
@@ -86,26 +86,26 @@ enum err tiered_topic_config_check(const struct broker_settings *bs,
     if (!topic->remote_storage_enable) {
         return ERR_NONE;
     }
-    if (topic->cleanup_compact) {
+    if (topic->cleanup_policy & TOPIC_CLEANUP_COMPACT) {
         err_set(text, "a compacted topic cannot be tiered: remove compact from cleanup.policy, or "
                       "do not set remote.storage.enable");
         return ERR_INVALID;
     }
-    RETURN_IF_ERROR(check_limits(size_limits(topic), topic->remote_log_copy_disable, text));
-    return check_limits(time_limits(topic), topic->remote_log_copy_disable, text);
+    RETURN_IF_ERROR(check_limits(size_limits(topic), topic->remote_copy_disabled, text));
+    return check_limits(time_limits(topic), topic->remote_copy_disabled, text);
 }
 
 enum err tiered_topic_config_check_change(const struct topic_settings *before,
                                           const struct topic_settings *after, struct err_text *text)
 {
     if (before->backup_target_ms > 0 && after->backup_target_ms < 0 &&
-        !after->remote_storage_enable && !after->remote_log_delete_on_disable) {
+        !after->remote_storage_enable && !after->remote_delete_on_disable) {
         return ERR_FAIL(text, ERR_INVALID,
                         "removing remote.backup.target.ms deletes the topic's backup: confirm that "
                         "with remote.log.delete.on.disable=true");
     }
     if (before->remote_storage_enable && !after->remote_storage_enable &&
-        !after->remote_log_delete_on_disable) {
+        !after->remote_delete_on_disable) {
         err_set(text, "turning off remote.storage.enable deletes the topic's remote records: "
                       "confirm that with remote.log.delete.on.disable=true, or keep them and stop "
                       "copying with remote.log.copy.disable=true");

@@ -6,83 +6,68 @@
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 
-/* Maps each topic setting to the broker settings that provide its default, sorted by the topic
- * setting's name. Source: Kafka's ServerTopicConfigSynonyms. */
-static const struct {
-    const char *topic;
-    struct topic_synonym broker[TOPIC_SYNONYMS_MAX + 1];
-} SYNONYMS[] = {
-    {"cleanup.policy", {{"log.cleanup.policy", 1}}},
-    {"compression.gzip.level", {{"compression.gzip.level", 1}}},
-    {"compression.lz4.level", {{"compression.lz4.level", 1}}},
-    {"compression.type", {{"compression.type", 1}}},
-    {"compression.zstd.level", {{"compression.zstd.level", 1}}},
-    {"delete.retention.ms", {{"log.cleaner.delete.retention.ms", 1}}},
-    {"deleted.topic.retention.ms", {{"deleted.topic.retention.ms", 1}}},
-    {"file.delete.delay.ms", {{"log.segment.delete.delay.ms", 1}}},
-    {"flush.messages", {{"log.flush.interval.messages", 1}}},
-    {"flush.ms", {{"log.flush.interval.ms", 1}, {"log.flush.scheduler.interval.ms", 1}}},
-    {"index.interval.bytes", {{"log.index.interval.bytes", 1}}},
-    {"local.retention.bytes", {{"log.local.retention.bytes", 1}}},
-    {"local.retention.ms", {{"log.local.retention.ms", 1}}},
-    {"max.compaction.lag.ms", {{"log.cleaner.max.compaction.lag.ms", 1}}},
-    {"max.decompressed.message.bytes", {{"max.decompressed.message.bytes", 1}}},
-    {"max.message.bytes", {{"message.max.bytes", 1}}},
-    {"message.timestamp.after.max.ms", {{"log.message.timestamp.after.max.ms", 1}}},
-    {"message.timestamp.before.max.ms", {{"log.message.timestamp.before.max.ms", 1}}},
-    {"message.timestamp.type", {{"log.message.timestamp.type", 1}}},
-    {"min.cleanable.dirty.ratio", {{"log.cleaner.min.cleanable.ratio", 1}}},
-    {"min.compaction.lag.ms", {{"log.cleaner.min.compaction.lag.ms", 1}}},
-    {"min.insync.replicas", {{"min.insync.replicas", 1}}},
-    {"preallocate", {{"log.preallocate", 1}}},
-    {"remote.backup.history.ms", {{"remote.backup.history.ms", 1}}},
-    {"remote.backup.target.ms", {{"remote.backup.target.ms", 1}}},
-    {"remote.copy.lag.bytes", {{"log.remote.copy.lag.bytes", 1}}},
-    {"remote.copy.lag.ms", {{"log.remote.copy.lag.ms", 1}}},
-    {"retention.bytes", {{"log.retention.bytes", 1}}},
-    {"retention.ms",
-     {{"log.retention.ms", 1},
-      {"log.retention.minutes", MS_PER_MINUTE},
-      {"log.retention.hours", MS_PER_HOUR}}},
-    {"segment.bytes", {{"log.segment.bytes", 1}}},
-    {"segment.index.bytes", {{"log.index.size.max.bytes", 1}}},
-    {"segment.jitter.ms", {{"log.roll.jitter.ms", 1}, {"log.roll.jitter.hours", MS_PER_HOUR}}},
-    {"segment.ms", {{"log.roll.ms", 1}, {"log.roll.hours", MS_PER_HOUR}}},
-    {"unclean.leader.election.enable", {{"unclean.leader.election.enable", 1}}},
-};
-
-const struct topic_synonym *topic_synonyms(const char *name)
+/* Returns the definition of the row's first synonym. */
+static struct setting_def synonym_def(const struct topic_setting_row *row)
 {
-    int at = FIND_INDEX(i, ARRAY_LENGTH(SYNONYMS), strcmp(SYNONYMS[i].topic, name) == 0);
-    return at >= 0 ? SYNONYMS[at].broker : NULL;
+    struct setting_def def = row->def;
+    def.name = row->synonyms[0];
+    def.flags |= SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER;
+    def.doc = row->broker_doc != NULL ? row->broker_doc : def.doc;
+    /* A default would hide the synonyms that follow. */
+    def.default_text = row->synonyms[1] == NULL ? def.default_text : NULL;
+    return def;
 }
 
-const struct topic_synonym *broker_synonyms(const char *name)
+void topic_defs_create(struct broker_settings *bs)
 {
-    for (size_t i = 0; i < ARRAY_LENGTH(SYNONYMS); i++) {
-        for (const struct topic_synonym *s = SYNONYMS[i].broker; s->name != NULL; s++) {
-            if (strcmp(s->name, name) == 0) {
-                return s;
+    bs->topic_defs = mem_array(topic_setting_count + 1, sizeof *bs->topic_defs);
+    bs->synonym_defs = mem_array(topic_setting_count + 1, sizeof *bs->synonym_defs);
+    size_t synonym_count = 0;
+    for (size_t i = 0; i < topic_setting_count; i++) {
+        const struct topic_setting_row *row = &topic_setting_rows[i];
+        bs->topic_defs[i] = row->def;
+        if (row->synonyms[0] != NULL && !row->has_broker_row) {
+            bs->synonym_defs[synonym_count++] = synonym_def(row);
+        }
+    }
+}
+
+const char *const *topic_synonyms(const char *name)
+{
+    int at = FIND_INDEX(i, topic_setting_count, strcmp(topic_setting_rows[i].def.name, name) == 0);
+    ASSERT(at >= 0);
+    return topic_setting_rows[at].synonyms;
+}
+
+const char *const *broker_synonyms(const char *name)
+{
+    FOR_EACH(row, topic_setting_rows, topic_setting_count) {
+        for (const char *const *synonym = row->synonyms; *synonym != NULL; synonym++) {
+            if (strcmp(*synonym, name) == 0) {
+                return synonym;
             }
         }
     }
     return NULL;
 }
 
-/* Returns a broker setting's value as a newly allocated string, converted to the unit of the
- * corresponding topic setting. Any negative retention time becomes -1 (unlimited). */
-static char *synonym_text(const struct broker_settings *bs, const struct topic_synonym *synonym)
+/* Returns a broker setting's value as a newly allocated string, with minutes and hours converted to
+ * milliseconds. Any negative retention time becomes -1 (unlimited). */
+static char *synonym_text(const struct broker_settings *bs, const char *name)
 {
-    if (synonym->scale != 1 || strcmp(synonym->name, "log.retention.ms") == 0) {
-        int64_t value = settings_long(bs->values, synonym->name);
-        char text[24];
-        snprintf(text, sizeof text, "%" PRId64, value < 0 ? -1 : value * synonym->scale);
-        return mem_strdup(text);
-    }
     struct setting_info info;
-    bool found = settings_info_of(bs->values, synonym->name, &info);
+    bool found = settings_info_of(bs->values, name, &info);
     ASSERT(found && info.effective_text != NULL);
-    return mem_strdup(info.effective_text);
+    int64_t scale = strcmp(info.def->unit, "hours") == 0     ? MS_PER_HOUR
+                    : strcmp(info.def->unit, "minutes") == 0 ? MS_PER_MINUTE
+                                                             : 1;
+    if (scale == 1 && strcmp(name, "log.retention.ms") != 0) {
+        return mem_strdup(info.effective_text);
+    }
+    int64_t value = settings_long(bs->values, name);
+    char text[24];
+    snprintf(text, sizeof text, "%" PRId64, value < 0 ? -1 : value * scale);
+    return mem_strdup(text);
 }
 
 void broker_settings_refresh(struct broker_settings *bs)
@@ -94,13 +79,12 @@ void broker_settings_refresh(struct broker_settings *bs)
     bs->topic_defaults = mem_array(count, sizeof *bs->topic_defaults);
     for (size_t i = 0; i < count; i++) {
         const struct setting_def *def = settings_table_at(bs->topic_table, i);
-        const struct topic_synonym *synonym = topic_synonyms(def->name);
-        while (synonym != NULL && synonym->name != NULL &&
-               !settings_has_value(bs->values, synonym->name)) {
+        const char *const *synonym = topic_synonyms(def->name);
+        while (*synonym != NULL && !settings_has_value(bs->values, *synonym)) {
             synonym++;
         }
-        if (synonym != NULL && synonym->name != NULL) {
-            bs->topic_defaults[i] = synonym_text(bs, synonym);
+        if (*synonym != NULL) {
+            bs->topic_defaults[i] = synonym_text(bs, *synonym);
         } else if (def->default_text != NULL) {
             bs->topic_defaults[i] = mem_strdup(def->default_text);
         }
@@ -116,133 +100,24 @@ void topic_defaults_free(struct broker_settings *bs)
     MEM_FREE_AND_NULL(bs->topic_defaults);
 }
 
-struct resolving {
-    const struct broker_settings *bs;
-    config_override_of override_of;
-    void *ctx;
-};
-
-/* Other software may have stored an override that this release cannot read. The default could then
- * delete what the override keeps, so these values apply instead. */
-static const struct {
-    const char *name;
-    const char *text;
-} KEEPING_VALUES[] = {{"cleanup.policy", ""},
-                      {"delete.retention.ms", "4611686018427387903"},
-                      {"min.compaction.lag.ms", "4611686018427387903"},
-                      {"remote.storage.enable", "true"},
-                      {"retention.bytes", "-1"},
-                      {"retention.ms", "-1"}};
-
-/* Returns the effective value of topic setting `name`, or a zeroed struct if it has no value. The
- * caller frees the result with setting_value_free(). */
-static struct setting_value resolve(const struct resolving *r, const char *name,
-                                    enum setting_type type)
-{
-    size_t index;
-    bool found = settings_table_index_of(r->bs->topic_table, name, &index);
-    ASSERT(found);
-    const struct setting_def *def = settings_table_at(r->bs->topic_table, index);
-    ASSERT(def->type == type);
-    struct setting_value value;
-    const char *own = r->override_of != NULL ? r->override_of(r->ctx, name) : NULL;
-    if (own != NULL && setting_parse(def, own, &value, NULL) == ERR_NONE) {
-        return value;
-    }
-    int keeping = own == NULL ? -1
-                              : FIND_INDEX(i, ARRAY_LENGTH(KEEPING_VALUES),
-                                           strcmp(KEEPING_VALUES[i].name, name) == 0);
-    if (keeping >= 0) {
-        enum err error = setting_parse(def, KEEPING_VALUES[keeping].text, &value, NULL);
-        ASSERT(error == ERR_NONE);
-        return value;
-    }
-    if (r->bs->topic_defaults[index] == NULL) {
-        return (struct setting_value){0};
-    }
-    if (setting_parse(def, r->bs->topic_defaults[index], &value, NULL) != ERR_NONE) {
-        enum err error = setting_parse(def, def->default_text, &value, NULL);
-        ASSERT(error == ERR_NONE);
-    }
-    return value;
-}
-
-static int64_t long_of(const struct resolving *r, const char *name)
-{
-    return resolve(r, name, SETTING_LONG).number;
-}
-
-static int32_t int_of(const struct resolving *r, const char *name)
-{
-    return (int32_t)resolve(r, name, SETTING_INT).number;
-}
-
-static void resolve_choices(const struct resolving *r, struct topic_settings *out)
-{
-    struct setting_value policy = resolve(r, "cleanup.policy", SETTING_LIST);
-    for (size_t i = 0; i < policy.list.count; i++) {
-        out->cleanup_delete |= strcmp(policy.list.items[i], "delete") == 0;
-        out->cleanup_compact |= strcmp(policy.list.items[i], "compact") == 0;
-    }
-    setting_value_free(&policy);
-    struct setting_value type = resolve(r, "message.timestamp.type", SETTING_STRING);
-    out->log_append_time = strcmp(type.string, "LogAppendTime") == 0;
-    setting_value_free(&type);
-}
-
-static enum topic_compression resolve_compression(const struct resolving *r)
-{
-    static const char *const CODECS[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
-    struct setting_value type = resolve(r, "compression.type", SETTING_STRING);
-    int codec = FIND_INDEX(i, ARRAY_LENGTH(CODECS), strcmp(type.string, CODECS[i]) == 0);
-    setting_value_free(&type);
-    return codec >= 0 ? (enum topic_compression)codec : TOPIC_COMPRESSION_PRODUCER;
-}
-
 struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
                                              config_override_of override_of, void *ctx)
 {
-    const struct resolving r = {.bs = bs, .override_of = override_of, .ctx = ctx};
-    struct topic_settings out = {
-        .compression_type = resolve_compression(&r),
-        .compression_gzip_level = int_of(&r, "compression.gzip.level"),
-        .compression_lz4_level = int_of(&r, "compression.lz4.level"),
-        .compression_zstd_level = int_of(&r, "compression.zstd.level"),
-        .delete_retention_ms = long_of(&r, "delete.retention.ms"),
-        .file_delete_delay_ms = long_of(&r, "file.delete.delay.ms"),
-        .flush_messages = long_of(&r, "flush.messages"),
-        .flush_ms = long_of(&r, "flush.ms"),
-        .index_interval_bytes = int_of(&r, "index.interval.bytes"),
-        .max_compaction_lag_ms = long_of(&r, "max.compaction.lag.ms"),
-        .max_decompressed_message_bytes = int_of(&r, "max.decompressed.message.bytes"),
-        .max_message_bytes = int_of(&r, "max.message.bytes"),
-        .message_timestamp_after_max_ms = long_of(&r, "message.timestamp.after.max.ms"),
-        .message_timestamp_before_max_ms = long_of(&r, "message.timestamp.before.max.ms"),
-        .min_cleanable_dirty_ratio = resolve(&r, "min.cleanable.dirty.ratio", SETTING_DOUBLE).real,
-        .min_compaction_lag_ms = long_of(&r, "min.compaction.lag.ms"),
-        .min_insync_replicas = int_of(&r, "min.insync.replicas"),
-        .unclean_leader_election_enable =
-            resolve(&r, "unclean.leader.election.enable", SETTING_BOOL).flag,
-        .remote_storage_enable = resolve(&r, "remote.storage.enable", SETTING_BOOL).flag,
-        .remote_log_copy_disable = resolve(&r, "remote.log.copy.disable", SETTING_BOOL).flag,
-        .remote_log_delete_on_disable =
-            resolve(&r, "remote.log.delete.on.disable", SETTING_BOOL).flag,
-        .backup_target_ms = long_of(&r, "remote.backup.target.ms"),
-        .remote_copy_lag_bytes = long_of(&r, "remote.copy.lag.bytes"),
-        .remote_copy_lag_ms = long_of(&r, "remote.copy.lag.ms"),
-        .local_retention_bytes = long_of(&r, "local.retention.bytes"),
-        .local_retention_ms = long_of(&r, "local.retention.ms"),
-        .retention_bytes = long_of(&r, "retention.bytes"),
-        .retention_ms = long_of(&r, "retention.ms"),
-        .segment_bytes = int_of(&r, "segment.bytes"),
-        .segment_index_bytes = int_of(&r, "segment.index.bytes"),
-        .segment_jitter_ms = long_of(&r, "segment.jitter.ms"),
-        .segment_ms = long_of(&r, "segment.ms"),
-    };
-    resolve_choices(&r, &out);
-    int32_t internal_segment_bytes = int_of(&r, "internal.segment.bytes");
-    if (internal_segment_bytes > 0) {
-        out.segment_bytes = internal_segment_bytes;
+    struct topic_settings out = {0};
+    FOR_EACH(row, topic_setting_rows, topic_setting_count) {
+        if (!row->has_field) {
+            continue;
+        }
+        const char *own = override_of != NULL ? override_of(ctx, row->def.name) : NULL;
+        /* The first valid text applies. A broker setting may accept more than the topic's does. */
+        bool is_set = topic_settings_set(&out, row, own) ||
+                      (own != NULL && topic_settings_set(&out, row, row->if_unreadable)) ||
+                      topic_settings_set(&out, row, topic_setting_default(bs, row->def.name)) ||
+                      topic_settings_set(&out, row, row->def.default_text);
+        ASSERT(is_set || row->def.default_text == NULL);
+    }
+    if (out.internal_segment_bytes > 0) {
+        out.segment_bytes = out.internal_segment_bytes;
     }
     return out;
 }

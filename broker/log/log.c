@@ -4,29 +4,33 @@
 #include "broker/log/format/txn_overlap.h"
 #include "broker/log/log_internal.h"
 
+struct log_config log_config_of(const struct topic_settings *topic)
+{
+    const struct {
+        enum batch_codec codec;
+        int level;
+    } codecs[] = {[TOPIC_COMPRESSION_NONE] = {BATCH_NONE, COMPRESSION_DEFAULT_LEVEL},
+                  [TOPIC_COMPRESSION_ZSTD] = {BATCH_ZSTD, topic->compression_zstd_level},
+                  [TOPIC_COMPRESSION_LZ4] = {BATCH_LZ4, topic->compression_lz4_level},
+                  [TOPIC_COMPRESSION_SNAPPY] = {BATCH_SNAPPY, COMPRESSION_DEFAULT_LEVEL},
+                  [TOPIC_COMPRESSION_GZIP] = {BATCH_GZIP, topic->compression_gzip_level},
+                  [TOPIC_COMPRESSION_PRODUCER] = {BATCH_NONE, COMPRESSION_DEFAULT_LEVEL}};
+    return (struct log_config){.topic = *topic,
+                               .cleanup_delete = topic->cleanup_policy & TOPIC_CLEANUP_DELETE,
+                               .compacted = topic->cleanup_policy & TOPIC_CLEANUP_COMPACT,
+                               .log_append_time = topic->timestamp_type == TOPIC_LOG_APPEND_TIME,
+                               .recompress = topic->compression_type != TOPIC_COMPRESSION_PRODUCER,
+                               .codec = codecs[topic->compression_type].codec,
+                               .compression_level = codecs[topic->compression_type].level,
+                               .producer_id_expiration_ms = 86400000,
+                               .set_aside_retention_ms = INT64_C(604800000)};
+}
+
 struct log_config log_config_default(void)
 {
-    return (struct log_config){.segment_bytes = 1 << 30,
-                               .segment_ms = INT64_C(604800000),
-                               .index_interval_bytes = 4096,
-                               .segment_index_bytes = 10 << 20,
-                               .max_message_bytes = (1 << 20) + 12,
-                               .max_decompressed_message_bytes = INT32_MAX - 8,
-                               .flush_messages = 1,
-                               .flush_ms = INT64_MAX,
-                               .retention_ms = INT64_C(604800000),
-                               .retention_bytes = -1,
-                               .local_retention_ms = -1,
-                               .local_retention_bytes = -1,
-                               .file_delete_delay_ms = 60000,
-                               .cleanup_delete = true,
-                               .timestamp_before_max_ms = INT64_MAX,
-                               .timestamp_after_max_ms = 3600000,
-                               .producer_id_expiration_ms = 86400000,
-                               .set_aside_retention_ms = INT64_C(604800000),
-                               .min_cleanable_dirty_ratio = 0.5,
-                               .max_compaction_lag_ms = INT64_MAX,
-                               .delete_retention_ms = 86400000};
+    struct topic_settings topic = topic_settings_default();
+    topic.local_retention_ms = topic.local_retention_bytes = -1;
+    return log_config_of(&topic);
 }
 
 void log_notify_owner(struct log *log, int event)

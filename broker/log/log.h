@@ -17,6 +17,7 @@
  * has received an error; an idempotent producer's retry is then detected as a duplicate. */
 #pragma once
 
+#include "broker/config/topic/topic_settings.h"
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
 #include "common/wire/compress.h"
@@ -161,47 +162,36 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done,
  * model a crash. Its logs must have been freed. */
 void log_dir_free(struct log_dir *dir);
 
+/* The owner replaces a local retention of -2 with the total one. While a tiered log is copied, the
+ * local limits replace retention.ms and retention.bytes, which the owner applies with
+ * log_advance_start (tiering.h). */
 struct log_config {
-    int32_t segment_bytes;           /* segment.bytes */
-    int64_t segment_ms;              /* segment.ms */
-    int64_t segment_jitter_ms;       /* segment.jitter.ms */
-    int32_t index_interval_bytes;    /* index.interval.bytes */
-    int32_t segment_index_bytes;     /* segment.index.bytes */
-    int32_t max_message_bytes;       /* max.message.bytes */
-    int64_t flush_messages;          /* flush.messages; 1 syncs every write */
-    int64_t flush_ms;                /* flush.ms */
-    int64_t retention_ms;            /* retention.ms; -1 for no limit */
-    int64_t retention_bytes;         /* retention.bytes; -1 for no limit */
-    int64_t file_delete_delay_ms;    /* file.delete.delay.ms */
-    bool cleanup_delete;             /* cleanup.policy includes "delete" */
-    bool compacted;                  /* cleanup.policy includes "compact" */
-    bool log_append_time;            /* message.timestamp.type=LogAppendTime */
-    int64_t timestamp_before_max_ms; /* message.timestamp.before.max.ms */
-    int64_t timestamp_after_max_ms;  /* message.timestamp.after.max.ms */
-    /* The maximum size of one record of a compressed batch after decompression. */
-    int32_t max_decompressed_message_bytes;
+    /* The topic's settings, as a whole and as fields of this struct. */
+    union {
+        struct topic_settings topic;
+        struct {
+            TOPIC_SETTING_TABLE(TOPIC_FIELD, TOPIC_NO_FIELD)
+        };
+    };
+    /* The log obeys these fields instead of the settings from which they are derived. */
+    bool cleanup_delete;    /* cleanup.policy includes "delete" */
+    bool compacted;         /* cleanup.policy includes "compact", and the log is not tiered */
+    bool tiered;            /* the owner's decision, from remote.storage.enable */
+    bool log_append_time;   /* message.timestamp.type=LogAppendTime */
     bool recompress;        /* compression.type is not "producer" */
     enum batch_codec codec; /* compression.type, if recompress is set */
     int compression_level;  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
+
     int64_t producer_id_expiration_ms;
-    int64_t set_aside_retention_ms;   /* log.set.aside.retention.ms */
-    double min_cleanable_dirty_ratio; /* min.cleanable.dirty.ratio */
-    int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
-    int64_t max_compaction_lag_ms;    /* max.compaction.lag.ms */
-    int64_t delete_retention_ms;      /* delete.retention.ms */
-    /* Tiered storage (tiering.h). While copying is enabled, the local limits replace retention.ms
-     * and retention.bytes, which the owner applies with log_advance_start. */
-    int64_t local_retention_ms;    /* local.retention.ms; -1 for no limit, never -2 */
-    int64_t local_retention_bytes; /* local.retention.bytes; likewise */
-    bool tiered;                   /* remote.storage.enable */
-    bool remote_copy_disabled;     /* remote.log.copy.disable */
-    bool remote_delete_on_disable; /* remote.log.delete.on.disable */
+    int64_t set_aside_retention_ms; /* log.set.aside.retention.ms */
     int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */
     bool needs_topic_id; /* On open, records without a trace of their topic id give ERR_STALE. */
     bool verify;         /* check every batch on open, even after a clean shutdown */
 };
 
-/* Returns Kafka's defaults, except that flush_messages is 1. */
+/* Returns the configuration of a log that is not tiered, with default broker settings. */
+struct log_config log_config_of(const struct topic_settings *topic);
+/* Returns the same for the built-in defaults, without local retention limits. */
 struct log_config log_config_default(void);
 
 /* Notifications to the owner of an open log. Repeated events may be merged into one call. A

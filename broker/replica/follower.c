@@ -96,7 +96,7 @@ void follower_back_off(struct replica *replica, const char *reason)
 static bool loss_is_accepted(const struct replica *replica)
 {
     const struct image_partition *partition = replica_metadata(replica);
-    return replica->settings->unclean_election ||
+    return replica->settings->log.unclean_election ||
            log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
 }
 

@@ -56,7 +56,7 @@ static bool was_elected_uncleanly(const struct replica *replica)
 
 static bool accepts_loss(const struct replica *replica)
 {
-    return replica->settings->unclean_election || was_elected_uncleanly(replica);
+    return replica->settings->log.unclean_election || was_elected_uncleanly(replica);
 }
 
 static bool is_unfenced(const struct replica *replica, int32_t id)

@@ -26,9 +26,6 @@ struct replica;         /* This broker's replica of one partition. */
 
 struct replica_settings {
     struct log_config log;
-    struct tiered_settings tiered;
-    int32_t min_insync_replicas;
-    bool unclean_election; /* unclean.leader.election.enable */
     /* The {leader,follower}.replication.throttled.replicas lists, or NULL. The replica manager
      * parses the strings at once and does not keep them. */
     const char *leader_throttled;

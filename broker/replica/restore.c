@@ -39,7 +39,7 @@ static void on_restored_topic_opened(void *ctx)
 static bool accepts_loss(void *ctx)
 {
     const struct replica *replica = ctx;
-    return replica->settings->unclean_election;
+    return replica->settings->log.unclean_election;
 }
 
 /* A partition stays RECOVERING until its leader changes or confirms the ISR (KIP-704). */
@@ -48,7 +48,7 @@ static bool needs_store_recovery(const struct replica *replica)
     const struct replica_manager *manager = replica->manager;
     const struct replica_settings *settings = replica->settings;
     return manager->config.tier != NULL && manager->image != NULL &&
-           (settings->log.tiered || settings->tiered.backup_target_ms > 0) &&
+           (settings->log.tiered || settings->log.backup_target_ms > 0) &&
            replica_metadata(replica)->recovery == IMAGE_RECOVERING &&
            !restores_is_pending(manager->image, &replica->key.topic_id);
 }

@@ -28,7 +28,7 @@ int64_t replica_local_end(const struct replica *replica)
 
 int32_t replica_min_isr(const struct replica *replica)
 {
-    return min_isr_required(replica->settings->min_insync_replicas, replica->replica_count);
+    return min_isr_required(replica->settings->log.min_insync_replicas, replica->replica_count);
 }
 
 void replica_fire_watches(struct replica *replica)

@@ -26,7 +26,7 @@ static struct tiered_replica_state get_state(void *ctx)
     const struct replica_manager *manager = replica->manager;
     bool has_session = env_now_ms(manager->env) < manager->isolation.expires_ms;
     return (struct tiered_replica_state){
-        .settings = &replica->settings->tiered,
+        .settings = &replica->settings->log.topic,
         .leader_epoch = replica->leader_epoch,
         .is_leader = replica->role == REPLICA_LEADER && !replica_is_isolated(replica) &&
                      !replica_is_restoring(replica),
@@ -54,7 +54,7 @@ void tiering_update(struct replica *replica)
     struct tier *tier = replica->manager->config.tier;
     bool is_tiered = replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
     bool has_backup = is_tiered || (replica->state == REPLICA_ONLINE &&
-                                    replica->settings->tiered.backup_target_ms > 0);
+                                    replica->settings->log.backup_target_ms > 0);
     if (replica->backup != NULL && (!has_backup || is_tiered != (replica->tiered != NULL))) {
         tiered_partition_detach(replica->backup);
         replica->backup = NULL;
@@ -78,7 +78,7 @@ void tiering_update(struct replica *replica)
 
 struct replica_backup replica_backup(const struct replica *replica)
 {
-    int64_t target_ms = replica->settings->tiered.backup_target_ms;
+    int64_t target_ms = replica->settings->log.backup_target_ms;
     if (replica->backup == NULL) {
         return (struct replica_backup){
             replica->settings->log.tiered || target_ms > 0,

@@ -21,19 +21,6 @@ static const char *override_of(void *ctx, const char *name)
     return image_configs_value(((const struct override *)ctx)->configs, name);
 }
 
-static void set_compression(const struct topic_settings *topic, struct log_config *log)
-{
-    const int levels[] = {[BATCH_GZIP] = topic->compression_gzip_level,
-                          [BATCH_LZ4] = topic->compression_lz4_level,
-                          [BATCH_ZSTD] = topic->compression_zstd_level};
-    log->max_decompressed_message_bytes = topic->max_decompressed_message_bytes;
-    log->recompress = topic->compression_type != TOPIC_COMPRESSION_PRODUCER;
-    if (log->recompress) {
-        log->codec = (enum batch_codec)topic->compression_type;
-        log->compression_level = levels[log->codec];
-    }
-}
-
 /* Limits a topic's own max.message.bytes. No request can carry a larger batch, but recompression
  * could produce one. The operator's message.max.bytes always applies in full, except that a Fetch
  * response must also hold its other fields. */
@@ -49,66 +36,40 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
 /* As in Kafka, remote.storage.enable has no effect on compacted and internal topics. A topic that
  * only inherits compaction stays tiered, or a change of the default would drop its remote records.
  */
-static void set_tiering(const char *name, const struct topic_settings *topic, bool has_own_policy,
-                        struct replica_settings *out)
+static void set_tiering(const char *name, bool has_own_policy, struct log_config *log)
 {
-    struct log_config *log = &out->log;
     bool is_internal =
         internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0;
-    log->tiered =
-        topic->remote_storage_enable && !(topic->cleanup_compact && has_own_policy) && !is_internal;
-    out->tiered.backup_target_ms = is_internal ? -1 : topic->backup_target_ms;
-    log->remote_copy_disabled = topic->remote_log_copy_disable;
-    log->remote_delete_on_disable = topic->remote_log_delete_on_disable;
-    log->local_retention_ms =
-        topic->local_retention_ms == -2 ? topic->retention_ms : topic->local_retention_ms;
-    log->local_retention_bytes =
-        topic->local_retention_bytes == -2 ? topic->retention_bytes : topic->local_retention_bytes;
-    log->local_retention_bytes = MAX(log->local_retention_bytes, -1);
-    out->tiered.copy_lag_ms =
-        topic->remote_copy_lag_ms < 0 ? log->local_retention_ms : topic->remote_copy_lag_ms;
-    out->tiered.copy_lag_bytes = topic->remote_copy_lag_bytes < 0 ? log->local_retention_bytes
-                                                                  : topic->remote_copy_lag_bytes;
+    log->tiered = log->remote_storage_enable && !(log->compacted && has_own_policy) && !is_internal;
+    log->compacted = log->compacted && !log->tiered;
+    log->backup_target_ms = is_internal ? -1 : log->backup_target_ms;
+    if (log->local_retention_ms == -2) {
+        log->local_retention_ms = log->retention_ms;
+    }
+    if (log->local_retention_bytes == -2) {
+        log->local_retention_bytes = MAX(log->retention_bytes, -1);
+    }
+    log->copy_lag_ms = log->copy_lag_ms < 0 ? log->local_retention_ms : log->copy_lag_ms;
+    log->copy_lag_bytes =
+        log->copy_lag_bytes < 0 ? log->local_retention_bytes : log->copy_lag_bytes;
 }
 
 void module_config_topic(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
     struct override from = {image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic)};
-    struct topic_settings topic_settings =
-        topic_settings_resolve(broker->settings, override_of, &from);
-    out->min_insync_replicas = topic_settings.min_insync_replicas;
-    out->unclean_election = topic_settings.unclean_leader_election_enable;
+    struct topic_settings settings = topic_settings_resolve(broker->settings, override_of, &from);
     out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
-    out->log = log_config_default();
-    set_compression(&topic_settings, &out->log);
-    set_tiering(topic, &topic_settings, override_of(&from, "cleanup.policy") != NULL, out);
-    out->log.segment_bytes = topic_settings.segment_bytes;
-    out->log.segment_ms = topic_settings.segment_ms;
-    out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;
-    out->log.index_interval_bytes = topic_settings.index_interval_bytes;
-    out->log.segment_index_bytes = topic_settings.segment_index_bytes;
-    out->log.max_message_bytes = limit_batch_bytes(broker, topic_settings.max_message_bytes);
+    out->log = log_config_of(&settings);
+    set_tiering(topic, override_of(&from, "cleanup.policy") != NULL, &out->log);
+    out->log.max_message_bytes = limit_batch_bytes(broker, settings.max_message_bytes);
     /* Kafka and Barnabas 0.9.0 create this topic without the override (internal_topics.c). */
     if (strcmp(topic, REMOTE_LOG_METADATA_TOPIC) == 0 &&
         override_of(&from, "flush.messages") == NULL) {
-        topic_settings.flush_messages = 1;
+        settings.flush_messages = 1;
     }
-    out->log.flush_messages = durability_flush_messages(broker, topic_settings.flush_messages);
-    out->log.flush_ms = topic_settings.flush_ms;
-    out->log.retention_ms = topic_settings.retention_ms;
-    out->log.retention_bytes = topic_settings.retention_bytes;
-    out->log.file_delete_delay_ms = topic_settings.file_delete_delay_ms;
-    out->log.cleanup_delete = topic_settings.cleanup_delete;
-    out->log.compacted = topic_settings.cleanup_compact && !out->log.tiered;
-    out->log.log_append_time = topic_settings.log_append_time;
-    out->log.timestamp_before_max_ms = topic_settings.message_timestamp_before_max_ms;
-    out->log.timestamp_after_max_ms = topic_settings.message_timestamp_after_max_ms;
-    out->log.min_cleanable_dirty_ratio = topic_settings.min_cleanable_dirty_ratio;
-    out->log.min_compaction_lag_ms = topic_settings.min_compaction_lag_ms;
-    out->log.max_compaction_lag_ms = topic_settings.max_compaction_lag_ms;
-    out->log.delete_retention_ms = topic_settings.delete_retention_ms;
+    out->log.flush_messages = durability_flush_messages(broker, settings.flush_messages);
     out->log.set_aside_retention_ms =
         settings_long(broker->settings->values, "log.set.aside.retention.ms");
     out->log.producer_id_expiration_ms =

@@ -445,6 +445,12 @@ static void create_topic(struct dead_letters *letters)
     }
 }
 
+static struct topic_settings settings_of_topic(const struct shares_config *config, const char *name)
+{
+    const struct image_configs *configs = image_configs(config->image, IMAGE_RESOURCE_TOPIC, name);
+    return topic_settings_resolve(config->settings, share_override_of, (void *)&configs);
+}
+
 /* Returns why the group may not use the topic, or NULL. `topic` is NULL if it does not exist. */
 static const char *check_topic(const struct shares_config *config, const char *name,
                                const struct image_topic *topic)
@@ -463,9 +469,7 @@ static const char *check_topic(const struct shares_config *config, const char *n
                    : "it does not exist; create it with errors.deadletterqueue.group.enable=true, "
                      "or set errors.deadletterqueue.auto.create.topics.enable";
     }
-    const char *enabled = image_config_value(config->image, IMAGE_RESOURCE_TOPIC, name,
-                                             "errors.deadletterqueue.group.enable");
-    return enabled != NULL && strcasecmp(enabled, "true") == 0
+    return settings_of_topic(config, name).accepts_dead_letters
                ? NULL
                : "set errors.deadletterqueue.group.enable=true on that topic";
 }
@@ -473,11 +477,7 @@ static const char *check_topic(const struct shares_config *config, const char *n
 static void set_destination(struct dead_letters *letters, const struct image_topic *topic)
 {
     const struct shares_config *config = &letters->partition->group->shares->config;
-    const struct image_configs *configs =
-        image_configs(config->image, IMAGE_RESOURCE_TOPIC, topic->name);
-    letters->max_bytes =
-        topic_settings_resolve(config->settings, share_override_of, (void *)&configs)
-            .max_message_bytes;
+    letters->max_bytes = settings_of_topic(config, topic->name).max_message_bytes;
     letters->topic_id = topic->id;
     letters->topic_partition = letters->partition->key.partition % topic->partition_count;
 }

@@ -18,6 +18,7 @@ struct rpc;
 struct rpc_batcher;
 struct stored_topic_purge;
 struct topic_creator;
+struct topic_settings;
 
 struct tier;             /* The tiered storage of one broker. */
 struct tiered_partition; /* Its state for one partition. */
@@ -73,18 +74,10 @@ struct tier_status {
 
 struct tier_status tier_status(const struct tier *tier);
 
-/* A topic's copy lag and backup target. Its other settings are in its struct log_config. */
-struct tiered_settings {
-    /* remote.copy.lag.ms and remote.copy.lag.bytes, with the local retention in place of -1. A
-     * segment is copied when it reaches either limit. -1 is never reached. */
-    int64_t copy_lag_ms;
-    int64_t copy_lag_bytes;
-    int64_t backup_target_ms; /* remote.backup.target.ms, or -1. It overrides the copy lag. */
-};
-
 /* The current state of a replica. */
 struct tiered_replica_state {
-    const struct tiered_settings *settings;
+    /* The local retention replaces a copy lag of -1. If that is -1 too, it is never reached. */
+    const struct topic_settings *settings;
     int32_t leader_epoch;
     bool is_leader; /* The replica serves as leader, and has no reason to think it was replaced. */
     bool has_session; /* The broker's session with the controller has not expired. */

@@ -26,7 +26,7 @@ from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length"}
-SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting", "sys-path"}
+SUPPRESSIBLE = {"file-length", "function-length", "call", "columns", "setting", "setting-name", "sys-path"}
 
 
 class Exceptions:

@@ -115,11 +115,34 @@ class LintTest(unittest.TestCase):
         rows += '    NUMBER("c.d", INT, "1", 0, 9, "ms",\n           IGNORED, 0, "Is IMPLEMENTED."),\n'
         self.write("broker/config/settings_x.c", rows)
         self.expect(("setting", "broker/config/settings_x.c", 1))
-        self.add("broker/high/high.c", '/* */ const char *high[] = {"c.d", "e.f"};\n')
-        self.write("broker/config/topic_config.c", '    {"e.f", {{"a.b", 1}}},\n')
+        self.add("broker/high/high.c", '/* */ const char *high[] = {"c.d", "a b"};\n')
         self.expect(("setting", "broker/config/settings_x.c", 1))
-        self.add("broker/high/high.c", 'const char *higher[] = {\n    "e.f",\n    "c.d",\n};\n')
+        self.add("broker/high/high.c", 'const char *higher[] = {\n    "a.b",\n    "c.d",\n};\n')
         self.expect(("setting", "broker/config/settings_x.c", 3))
+
+    def test_topic_setting_is_read_through_its_field(self):
+        table = "broker/config/topic/topic_setting_table.h"
+        self.write(table, '#define TABLE(X) \\\n    X(INT, e_f, "e.f", "1", SYNONYMS("log.e.f", "a.b"), \\\n      DOC(""))\n')
+        self.write("broker/config/settings_x.c", '    TEXT("a.b", INT, "1", IMPLEMENTED, 0, ""),\n')
+        self.expect(("setting", "broker/config/settings_x.c", 1), ("setting", table, 2))
+        self.write("broker/config/use.c", 'int a = config->e_f;\n')
+        self.expect()
+        self.add("broker/config/use.c", 'int b = settings_int(values, "log.e.f");\nint c = settings_int(values, "e.f");\n')
+        self.expect(("setting-name", "broker/config/use.c", 3))
+
+    def test_setting_names(self):
+        self.write("broker/config/settings_x.c", '    TEXT("a.b", LONG, "1", IMPLEMENTED, 0, ""),\n')
+        self.write("console/cluster/config/client_config.c", '    ROW("map", SETTING_LIST),\n')
+        good = 'long a = settings_long(values, "a.b"); /* "a.c" */\n'
+        self.write("broker/config/use.c", good)
+        self.write("console/use.c", 'int a = settings_list(values, "map").count;\n')
+        self.expect()
+        for line in ('int b = settings_int(values, "a.b");', 'bool b = settings_is_set(values,"ab");', '#define KEY "a.c"'):
+            self.write("broker/config/use.c", good + line + "\n")
+            self.expect(("setting-name", "broker/config/use.c", 2))
+        self.write("broker/config/use.c", good)
+        self.add("console/use.c", 'int b = settings_list(values, "mop").count;\n')
+        self.expect(("setting-name", "console/use.c", 2))
 
     def test_snapshot_fields(self):
         tables = "console/model/snapshot/fields/a_fields.c"

@@ -12,7 +12,7 @@
 #include "broker/tier/plan/plan.h"
 
 /* A timestamp in the future says nothing about a segment's age, and must not keep it local. */
-static bool has_reached_lag(const struct tiered_settings *settings,
+static bool has_reached_lag(const struct topic_settings *settings,
                             const struct log_segment_info *segment, int64_t now_ms)
 {
     int64_t age_ms = now_ms - segment->largest_timestamp_ms;

@@ -141,7 +141,7 @@ struct tier_view {
     int32_t leader_epoch;
     enum tier_mode reviewed_mode; /* At the last review with a replica. */
     int64_t attached_ms;
-    struct tiered_settings settings;
+    struct topic_settings settings;
     struct local_facts log;
     struct remote_summary summary;
     struct remote_damage damage;

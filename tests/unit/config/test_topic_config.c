@@ -28,8 +28,7 @@ static void defaults_match_kafka_except_flush(void **state)
     (void)state;
     struct broker_settings *bs = broker_settings_new();
     struct topic_settings t = topic_settings_resolve(bs, NULL, NULL);
-    assert_true(t.cleanup_delete);
-    assert_false(t.cleanup_compact);
+    assert_int_equal(t.cleanup_policy, TOPIC_CLEANUP_DELETE);
     assert_int_equal(t.flush_messages, 1);
     assert_int_equal(t.flush_ms, INT64_MAX);
     assert_int_equal(t.retention_ms, 604800000);
@@ -40,8 +39,8 @@ static void defaults_match_kafka_except_flush(void **state)
     assert_int_equal(t.max_message_bytes, 1048588);
     assert_int_equal(t.min_insync_replicas, 1);
     assert_int_equal(t.file_delete_delay_ms, 60000);
-    assert_int_equal(t.message_timestamp_after_max_ms, 3600000);
-    assert_false(t.log_append_time);
+    assert_int_equal(t.timestamp_after_max_ms, 3600000);
+    assert_int_equal(t.timestamp_type, TOPIC_CREATE_TIME);
     broker_settings_free(bs);
 }
 
@@ -79,11 +78,11 @@ static void topic_overrides_broker(void **state)
                          {NULL, NULL}};
     struct topic_settings t = topic_settings_resolve(bs, find_pair, own);
     assert_int_equal(t.segment_bytes, 3145728);
-    assert_true(t.cleanup_delete && t.cleanup_compact);
+    assert_int_equal(t.cleanup_policy, TOPIC_CLEANUP_DELETE | TOPIC_CLEANUP_COMPACT);
     assert_int_equal(t.retention_ms, 7200000);
     assert_int_equal(t.segment_ms, 10800000);
     assert_int_equal(t.retention_bytes, -1); /* The malformed value 'many' is treated as unset. */
-    assert_true(t.log_append_time);
+    assert_int_equal(t.timestamp_type, TOPIC_LOG_APPEND_TIME);
     assert_int_equal(t.flush_messages, INT64_MAX);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "7200000");
     struct pair small[] = {
@@ -137,11 +136,48 @@ static void an_unreadable_override_deletes_nothing(void **state)
                          {"segment.ms", "x"},
                          {NULL, NULL}};
     struct topic_settings topic = topic_settings_resolve(bs, find_pair, own);
-    assert_true(!topic.cleanup_delete && !topic.cleanup_compact && topic.remote_storage_enable);
+    assert_true(topic.cleanup_policy == 0 && topic.remote_storage_enable);
     assert_true(topic.retention_ms == -1 && topic.retention_bytes == -1);
     assert_true(topic.delete_retention_ms == INT64_MAX / 2 &&
                 topic.min_compaction_lag_ms == INT64_MAX / 2);
     assert_int_equal(topic.segment_ms, topic_settings_resolve(bs, NULL, NULL).segment_ms);
+    broker_settings_free(bs);
+}
+
+static void every_row_is_consistent(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct topic_settings resolved = topic_settings_resolve(bs, NULL, NULL);
+    struct topic_settings built_in = topic_settings_default();
+    assert_memory_equal(&resolved, &built_in, sizeof resolved);
+    FOR_EACH(row, topic_setting_rows, topic_setting_count) {
+        assert_true(row->def.doc != NULL && row->def.unit != NULL);
+        assert_true(row->if_unreadable == NULL ||
+                    topic_settings_set(&resolved, row, row->if_unreadable));
+        for (const char *const *name = row->synonyms; *name != NULL; name++) {
+            const struct setting_def *def = settings_table_find(bs->broker_table, *name);
+            assert_non_null(def);
+            assert_int_equal(def->effect, row->def.effect);
+            bool is_scaled = strcmp(def->unit, "hours") == 0 || strcmp(def->unit, "minutes") == 0;
+            assert_string_equal(is_scaled ? "ms" : def->unit, row->def.unit);
+        }
+    }
+    broker_settings_free(bs);
+}
+
+static void constants_follow_the_choices(void **state)
+{
+    (void)state;
+    static const char *const CODECS[] = {
+        [TOPIC_COMPRESSION_NONE] = "uncompressed", [TOPIC_COMPRESSION_GZIP] = "gzip",
+        [TOPIC_COMPRESSION_SNAPPY] = "snappy",     [TOPIC_COMPRESSION_LZ4] = "lz4",
+        [TOPIC_COMPRESSION_ZSTD] = "zstd",         [TOPIC_COMPRESSION_PRODUCER] = "producer"};
+    struct broker_settings *bs = broker_settings_new();
+    for (size_t i = 0; i < ARRAY_LENGTH(CODECS); i++) {
+        struct pair own[] = {{"compression.type", CODECS[i]}, {NULL, NULL}};
+        assert_int_equal(topic_settings_resolve(bs, find_pair, own).compression_type, i);
+    }
     broker_settings_free(bs);
 }
 
@@ -231,6 +267,8 @@ int main(void)
         cmocka_unit_test(topic_overrides_broker),
         cmocka_unit_test(flush_ms_precedence),
         cmocka_unit_test(an_unreadable_override_deletes_nothing),
+        cmocka_unit_test(every_row_is_consistent),
+        cmocka_unit_test(constants_follow_the_choices),
         cmocka_unit_test(validates_overrides),
         cmocka_unit_test(checks_throttled_replicas),
         cmocka_unit_test(describes_values_and_sources),

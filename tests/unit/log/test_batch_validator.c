@@ -377,12 +377,36 @@ static void test_scan_agrees_with_the_general_parser(void **state)
     }
 }
 
+static void compression_settings_select_the_codec_and_its_level(void **state)
+{
+    (void)state;
+    static const struct {
+        int32_t type;
+        enum batch_codec codec;
+        int level;
+    } CASES[] = {{TOPIC_COMPRESSION_NONE, BATCH_NONE, COMPRESSION_DEFAULT_LEVEL},
+                 {TOPIC_COMPRESSION_GZIP, BATCH_GZIP, -1},
+                 {TOPIC_COMPRESSION_SNAPPY, BATCH_SNAPPY, COMPRESSION_DEFAULT_LEVEL},
+                 {TOPIC_COMPRESSION_LZ4, BATCH_LZ4, 9},
+                 {TOPIC_COMPRESSION_ZSTD, BATCH_ZSTD, 3}}; /* Kafka 4.4.0's default levels. */
+    struct topic_settings topic = topic_settings_default();
+    assert_false(log_config_of(&topic).recompress);
+    FOR_EACH(c, CASES, ARRAY_LENGTH(CASES)) {
+        topic.compression_type = c->type;
+        struct log_config config = log_config_of(&topic);
+        assert_true(config.recompress);
+        assert_int_equal(config.codec, c->codec);
+        assert_int_equal(config.compression_level, c->level);
+    }
+}
+
 int main(void)
 {
     for (size_t i = 0; i < 1000; i++) {
         value[i] = (uint8_t)('a' + i * i / 7 % 5 + i / 97);
     }
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(compression_settings_select_the_codec_and_its_level),
         cmocka_unit_test(test_header_timestamp_is_corrected),
         cmocka_unit_test(test_record_errors),
         cmocka_unit_test(test_scan_agrees_with_the_general_parser),

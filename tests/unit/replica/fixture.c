@@ -28,8 +28,8 @@ static void topic_settings(void *ctx, const char *topic, struct replica_settings
     out->log.flush_messages = strncmp(topic, "soft", 4) == 0  ? INT64_MAX
                               : strncmp(topic, "any", 3) == 0 ? f->flush_messages
                                                               : 1;
-    out->min_insync_replicas = f->min_isr;
-    out->unclean_election = f->unclean_election;
+    out->log.min_insync_replicas = f->min_isr;
+    out->log.unclean_election = f->unclean_election;
 }
 
 static void became_leader(void *ctx, struct replica *replica)

@@ -431,7 +431,6 @@ static void settings(void *ctx, const char *topic, struct replica_settings *out)
     assert_non_null(ctx);
     assert_non_null(topic);
     out->log = log_config_default();
-    out->min_insync_replicas = 1;
 }
 
 static void on_misplaced(void *ctx, const struct replica_dir_assignment *place)

@@ -196,7 +196,9 @@ static void build_replica(const struct situation *in, struct tier_view *view)
     view->leader_epoch = EPOCH;
     view->reviewed_mode = view->mode;
     view->attached_ms = NOW_MS;
-    view->settings = (struct tiered_settings){in->copy_lag_ms, -1, in->has_target ? 1000 : -1};
+    view->settings = (struct topic_settings){.copy_lag_ms = in->copy_lag_ms,
+                                             .copy_lag_bytes = -1,
+                                             .backup_target_ms = in->has_target ? 1000 : -1};
     view->log = build_log(in);
     view->damage = (struct remote_damage){.ranges = &world.damage,
                                           .count = has_damage,
