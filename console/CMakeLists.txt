@@ -21,8 +21,11 @@ file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
 module(console_base FOLDERS base USES base LINKS PkgConfig::JANSSON)
-module(console_model FOLDERS model model/snapshot model/snapshot/fields model/health model/prediction model/text
-  USES console_base acl placement sasl wire LINKS PkgConfig::JANSSON)
+module(console_snapshot FOLDERS model/snapshot model/snapshot/fields USES console_base acl sasl wire)
+module(console_health FOLDERS model/health USES console_snapshot)
+module(console_prediction FOLDERS model/prediction USES console_health placement)
+module(console_text FOLDERS model/text USES console_prediction LINKS PkgConfig::JANSSON)
+module(console_model FOLDERS model USES console_text)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets

@@ -12,6 +12,7 @@
 #include "console/app/action_steps.h"
 #include "console/app/commands.h"
 #include "console/base/clock.h"
+#include "console/model/health/voters.h"
 #include "console/restart/node_watch.h"
 #include "console/restart/restart_command.h"
 #include "console/restart/restart_journal.h"

@@ -15,6 +15,7 @@
 #include "console/app/print_view_once.h"
 #include "console/app/restart_leaders.h"
 #include "console/base/json_strings.h"
+#include "console/model/health/voters.h"
 #include "console/model/prediction/outage.h"
 #include "console/restart/restart_command.h"
 #include "console/restart/restart_journal.h"

@@ -3,6 +3,7 @@
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"
 #include "console/base/json_strings.h"
+#include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 
 /* Where the JSON of a view that has no `fields` keeps the rows. */
@@ -10,7 +11,7 @@ static const struct source {
     const struct field_table *fields; /* NULL if only the rows tell the columns. */
     const char *lists[2]; /* Keys in the document or its only element. Default: the document. */
 } sources[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = {.fields = &model_fields},
+    [VIEW_OVERVIEW] = {.fields = &cluster_fields},
     [VIEW_QUORUM] = {&voter_fields, {"voters", "observers"}},
     [VIEW_HEALING] = {&goal_fields, {"goals"}},
     [VIEW_CONFIGS] = {.fields = &setting_fields},

@@ -7,12 +7,15 @@
 #include "console/base/clock.h"
 #include "console/base/advice.h"
 #include "console/model/health/broker_pauses.h"
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/prediction/outage.h"
+#include "console/model/text/causes.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */

@@ -13,6 +13,7 @@
 #include "console/model/snapshot/healing.h"
 #include "console/base/json_strings.h"
 #include "console/model/snapshot/transactions.h"
+#include "console/model/text/summary_fields.h"
 #include "console/ui/views/security.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
@@ -212,7 +213,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
     }
     switch (ops->rows != OBJECT_NONE ? ops->rows : ops->object) {
     case OBJECT_CLUSTER:
-        return json_of_struct(&model_fields, m, NULL, m);
+        return json_of_struct(&cluster_fields, m, NULL, m);
     case OBJECT_QUORUM_NODE:
         return json_of_struct(&quorum_fields, m, m, &m->quorum);
     case OBJECT_GOAL:
@@ -293,9 +294,9 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     journal_set(o, "cluster_id", json_text_encode(m->cluster_id));
     journal_set(o, "verdict", json_text_encode(model_health_name(health)));
     journal_set(o, "summary", json_text_encode(summary));
-    journal_set(o, "causes", encode_field(field_find(&model_fields, "causes"), &at));
-    journal_set(o, "reasons", encode_field(field_find(&model_fields, "reasons"), &at));
-    journal_set(o, "taken_ms", encode_field(field_find(&model_fields, "taken_ms"), &at));
+    journal_set(o, "causes", encode_field(field_find(&cluster_fields, "causes"), &at));
+    journal_set(o, "reasons", encode_field(field_find(&cluster_fields, "reasons"), &at));
+    journal_set(o, "taken_ms", encode_field(field_find(&cluster_fields, "taken_ms"), &at));
     json_text_print_new(o, to);
 }
 

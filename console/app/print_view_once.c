@@ -15,8 +15,12 @@
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/cluster/session.h"
+#include "console/model/derive.h"
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/group_readiness.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/base/clock.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_obstacle.h"
 #include "console/model/health/group_progress.h"
@@ -25,6 +29,7 @@
 #include "console/model/recording/recording.h"
 #include "console/base/time_format.h"
 #include "console/model/snapshot/transactions.h"
+#include "console/model/text/set_aside_filter.h"
 #include "console/ui/views/command_target.h"
 
 struct once {

@@ -4,7 +4,9 @@
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
 #include "console/base/json_strings.h"
+#include "console/model/health/voters.h"
 #include "console/model/prediction/outage_report.h"
+#include "console/model/text/outage_text.h"
 
 enum { MAX_ROWS = 20 }; /* In each list of the table format. */
 

@@ -7,6 +7,7 @@
 
 #include "common/wire/messages/fetch.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/tiering.h"
 

@@ -10,6 +10,7 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/base/clock.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/totals.h"
 
 /* Special values of the ReplicaId field in a ListOffsets request. */
 enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 };

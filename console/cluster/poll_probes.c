@@ -17,6 +17,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/responses/links.h"
 #include "console/model/health/broker_pauses.h"
+#include "console/model/health/broker_slowness.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/base/clock.h"
 

@@ -13,9 +13,11 @@
 #include "console/cluster/connect_poller.h"
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/clients.h"
 #include "console/base/clock.h"
 #include "console/model/rate_and_lag_trends.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
 
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part)

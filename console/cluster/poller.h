@@ -25,6 +25,7 @@
  * published again, marked as stale. */
 #pragma once
 
+#include "console/model/health/health.h"
 #include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
 

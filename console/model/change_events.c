@@ -5,6 +5,7 @@
  * broker restart does not evict all earlier events. */
 #include "console/model/change_events.h"
 
+#include "console/model/health/health.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/damage.h"

@@ -9,15 +9,19 @@
 #include "console/model/rate_and_lag_trends.h"
 
 #include "common/base/hash.h"
-#include "console/model/snapshot/backup.h"
-#include "console/model/snapshot/broker_status.h"
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/health.h"
 #include "console/model/change_events.h"
 #include "console/model/health/group_progress.h"
+#include "console/model/snapshot/backup.h"
+#include "console/model/snapshot/backup_health.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/lag_history.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/tiering.h"
 #include "console/base/time_series.h"
+#include "console/model/snapshot/totals.h"
 
 enum {
     RATE_WINDOW_MS = 10000,

@@ -1,5 +1,6 @@
 #include "console/restart/restart_plan.h"
 
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/prediction/outage_report.h"

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "console/actions/journal/journal.h"
+#include "console/model/health/voters.h"
 #include "console/restart/node_watch.h"
 #include "console/restart/restart_command.h"
 #include "console/restart/restart_journal.h"

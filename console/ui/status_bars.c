@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "console/cluster/registry_api.h"
+#include "console/model/health/health.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"

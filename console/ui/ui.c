@@ -1,6 +1,7 @@
 #include "console/ui/ui.h"
 
 #include "console/model/health/group_causes.h"
+#include "console/model/text/causes.h"
 #include "console/ui/ui_internal.h"
 
 void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms)

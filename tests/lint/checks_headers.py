@@ -36,7 +36,7 @@ PUBLIC_HEADERS = {
     "common/placement": "planner.h",
     "console/actions/engine": "action.h",
     "console/cluster": "poller.h",
-    "console/model": "snapshot/model.h",
+    "console/model/snapshot": "model.h",
     "console/ui/views": "view.h",
 }
 INTERNAL_HEADERS = {
@@ -58,6 +58,7 @@ INTERNAL_HEADERS = {
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",
     "console/app": "commands.h",
+    "console/model/health": "condition_causes.h",
     "console/model/snapshot/fields": "../fields.h",
     "console/ui": "commands.h",
 }

@@ -20,6 +20,7 @@
 #include "console/actions/engine/replica_loss.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/engine/undo.h"
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/links.h"

@@ -6,6 +6,7 @@
 #include "console/actions/engine/intent.h"
 
 #include "common/wire/messages/alter_self_healing.h"
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/healing.h"
 
 bool intent_awaits_controller(struct action_plan *plan, const struct model *m)

@@ -3,6 +3,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/consequences.h"
 #include "console/base/config_value.h"
+#include "console/model/health/voters.h"
 
 /* A partition after the change. */
 struct remainder {

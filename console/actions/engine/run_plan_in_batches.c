@@ -11,6 +11,8 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/throttle_batches.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/healing.h"
 
 bool action_has_more(const struct action *a)

@@ -6,6 +6,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/history.h"
 #include "console/base/time_format.h"
+#include "console/model/text/timeline_text.h"
 
 enum { MAX_LISTED = 6 };
 

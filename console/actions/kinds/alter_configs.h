@@ -2,6 +2,7 @@
 #pragma once
 
 #include "console/actions/kinds/config_list.h"
+#include "console/model/snapshot/model.h"
 
 struct model_settings;
 struct model_topic;

@@ -20,6 +20,7 @@
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/policy_preview.h"
 #include "console/cluster/admin_client.h"
+#include "console/model/snapshot/fields.h"
 #include "console/model/text/acl_explanation.h"
 #include "console/model/text/security_syntax.h"
 
@@ -86,7 +87,7 @@ struct action_row *alter_security_add_row(struct action_plan *plan, const struct
     struct action_row *row =
         action_resource_row(plan, e->name, now == NULL ? NULL : now->value, value);
     struct security_entry *copy = arena_dup(&plan->arena, e, sizeof *e);
-    security_copy_entry(&plan->arena, copy);
+    fields_copy(&plan->arena, &security_entry_fields, copy);
     row->data = copy;
     bool sets_password = e->kind == SECURITY_USER && value != NULL;
     if (!sets_password && str_equal(row->from_text, value)) {

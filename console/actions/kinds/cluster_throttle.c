@@ -6,6 +6,7 @@
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/healing.h"
 #include "console/base/units.h"
 

@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_policies.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/model/snapshot/fields.h"
 #include "console/model/text/security_syntax.h"
 
 enum { RULES_PER_PREVIEW = 500, LINE_END_BYTES = 32 };
@@ -74,7 +75,7 @@ void policy_preview_query(struct action_query *q, const struct model *m, struct 
         for (; i < rules.count && body->rules.count < RULES_PER_PREVIEW; i++) {
             struct security_entry e = rules.items[i];
             if (e.kind == SECURITY_POLICY && e.quota != NULL) {
-                security_copy_entry(&q->arena, &e);
+                fields_copy(&q->arena, &security_entry_fields, &e);
                 body->rules.items[body->rules.count++] = (struct alter_policies_request_rule){
                     wire_str(e.prefix), wire_str(e.quota), wire_str(e.value)};
             }

@@ -11,6 +11,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/health/voters.h"
 
 enum { MAX_LISTENERS = 16 };
 

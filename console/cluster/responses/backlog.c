@@ -4,6 +4,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/record_iterator.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/snapshot/draft.h"
 
 /* The largest batch that the console decompresses to read a record's timestamp. */
 enum { MAX_BATCH_BYTES = 8 << 20 };

@@ -4,7 +4,8 @@
 #include "console/cluster/responses/history.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/health/broker_pauses.h"
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/health/health_conditions.h"
 

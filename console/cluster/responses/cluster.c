@@ -10,6 +10,7 @@
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/base/text_format.h"
 #include "console/model/snapshot/tiering.h"

@@ -7,6 +7,7 @@
 #include "console/cluster/responses/tiering.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/draft.h"
 
 static int64_t parse_number(struct wire_str text)
 {

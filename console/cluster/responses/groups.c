@@ -15,6 +15,7 @@
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/group_type.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

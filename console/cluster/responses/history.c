@@ -1,6 +1,7 @@
 #include "console/cluster/responses/history.h"
 
 #include "common/base/crc32c.h"
+#include "console/model/health/timeline_merge.h"
 
 enum { MAX_NAMES = 8, MAX_NAME_BYTES = 255, MAX_TEXT_BYTES = 1024 };
 

@@ -6,6 +6,7 @@
 #include "console/cluster/responses/tiering.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/shared_topics.h"
 

@@ -1,6 +1,7 @@
 #include "console/cluster/responses/transaction_scan.h"
 
 #include "common/base/hash.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "common/wire/kafka_error.h"
 

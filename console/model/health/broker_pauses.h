@@ -4,28 +4,14 @@
  * agrees with an old one. All times are Unix times by the console's clock. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
+#include "console/model/snapshot/broker_status.h"
 
 enum {
-    PAUSE_WINDOW_MS = 20000,
     PAUSE_LIMIT_MS = 5000, /* Pauses of this total length in the window are a warning. */
     PAUSE_QUIET_MS = 5000, /* This much time without a pause ends the warning. */
     /* A busy machine or network also causes shorter delays. They count half if the broker reports
      * them, and not at all if the console measures them. */
-    PAUSE_LONG_MS = 400,
-    PAUSE_MAX_COUNT = 100
-};
-
-struct broker_pauses {
-    bool is_self_reported;
-    int64_t known_since_ms; /* The start of the broker's history or of the probes, or 0. */
-    int64_t down_since_ms;  /* When the current outage began, or 0. */
-    int64_t count;          /* Since the start. `items` is a ring of the latest. */
-    struct broker_pause {
-        int64_t ended_ms;
-        int32_t length_ms;
-        bool is_outage; /* The broker was down, fenced or unreachable. */
-    } items[PAUSE_MAX_COUNT];
+    PAUSE_LONG_MS = 400
 };
 
 /* Returns the broker's pauses, or an empty placeholder. Never returns NULL. */

@@ -1,35 +1,26 @@
 #include "console/model/health/group_causes.h"
 
 #include "console/base/advice.h"
-#include "console/model/text/causes.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_obstacle.h"
 #include "console/model/health/group_progress.h"
 #include "console/model/snapshot/group_type.h"
 
 static const struct {
-    const char *name;
     const char *predicate; /* Completes "group NAME ...". */
     const char *remedy;    /* NULL if it depends on the group. */
 } statuses[MODEL_NOT_READY + 1] = {
-    [MODEL_KEEPS_UP] = {"ok", NULL, NULL},
-    [MODEL_STOPPED] = {"no member", "has lag but no assigned member", "start its consumers"},
-    [MODEL_FALLS_BEHIND] = {"falls behind", "is falling behind",
-                            "add consumers or speed up their processing"},
-    [MODEL_REWOUND] = {"rewound", "was rewound", "expect records to be processed again"},
-    [MODEL_STALLED] = {"stalled", "is stalled", NULL},
-    [MODEL_BLOCKED] = {"blocked", "is blocked by open transaction",
+    [MODEL_STOPPED] = {"has lag but no assigned member", "start its consumers"},
+    [MODEL_FALLS_BEHIND] = {"is falling behind", "add consumers or speed up their processing"},
+    [MODEL_REWOUND] = {"was rewound", "expect records to be processed again"},
+    [MODEL_STALLED] = {"is stalled", NULL},
+    [MODEL_BLOCKED] = {"is blocked by open transaction",
                        "make the producer commit or abort, or wait for transaction.timeout.ms"},
-    [MODEL_BELOW_START] = {"below log start", "lost unread records to deletion",
-                           "auto.offset.reset applies"},
-    [MODEL_BEYOND_END] = {"beyond end", "has committed beyond the log end", "check for data loss"},
-    [MODEL_NOT_READY] = {"not ready", "is not ready", NULL},
+    [MODEL_BELOW_START] = {"lost unread records to deletion", "auto.offset.reset applies"},
+    [MODEL_BEYOND_END] = {"has committed beyond the log end", "check for data loss"},
+    [MODEL_NOT_READY] = {"is not ready", NULL},
 };
-
-const char *model_progress_name(enum model_progress progress)
-{
-    return statuses[progress].name;
-}
 
 /* If no coordinator lists the transaction, only its producer id is known. */
 static void add_transaction(const struct model_offset *o, char out[TEXT_MAX])
@@ -47,7 +38,7 @@ const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]
     if (o->progress == MODEL_PROGRESS_UNKNOWN) {
         return NULL;
     }
-    text_format(out, "%s", statuses[o->progress].name);
+    text_format(out, "%s", model_progress_name(o->progress));
     if (o->progress == MODEL_BLOCKED) {
         text_add(out, " by txn");
         add_transaction(o, out);
@@ -244,13 +235,26 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     return has_problem;
 }
 
+/* A group without consumers is reported only while its lag grows. */
+bool group_is_behind(const struct model_group *g)
+{
+    if (g->muted || (g->in_outage && g->progress <= MODEL_STALLED)) {
+        return false;
+    }
+    if (g->progress == MODEL_STOPPED) {
+        return g->lag_trend == MODEL_GROWING;
+    }
+    return g->may_be_stalled || (g->progress > MODEL_STOPPED &&
+                                 (g->progress != MODEL_BELOW_START || g->member_count > 0));
+}
+
 int model_group_causes(const struct model *m, const struct model_reason *r, struct model_cause *out)
 {
     int count = 0;
     for (int i = 0; i < m->group_count && count < MODEL_MAX_GROUP_CAUSES; i++) {
         const struct model_group *g = &m->groups[i];
         struct model_cause *c = &out[count];
-        if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
+        if (group_is_behind(g) && model_group_cause(g, c)) {
             c->since_ms = r->count == 1 ? r->since_ms : 0;
             if (model_sample_is_stale(m, g->offsets_read_ms)) {
                 text_add(c->symptoms, " (%s ago)", TEXT_AGE(model_age_ms(m, g->offsets_read_ms)));

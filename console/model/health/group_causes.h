@@ -2,27 +2,14 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/model/snapshot/model.h"
-#include "console/base/text_format.h"
-
-struct model_cause;
-
-enum {
-    MODEL_MAX_GROUP_CAUSES = 8,
-    MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
-    MODEL_MAX_HEALING_CAUSES = 4,
-    MODEL_MAX_BACKUP_CAUSES = 4,
-    MODEL_MAX_CONNECTOR_CAUSES = 5,
-    MODEL_MAX_CAUSES_EACH = 16, /* For any one condition. */
-    /* Every condition can have one cause. Broker faults, reports and further causes share the rest.
-     */
-    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 40
-};
+#include "console/model/health/condition_causes.h"
 
 /* Describes the group's worst partition. Returns false if the group has no known problem. */
 bool model_group_cause(const struct model_group *g, struct model_cause *out);
-/* Describes up to MODEL_MAX_GROUP_CAUSES groups that have the condition `r`, and counts the others
- * in one more cause. Returns the number of causes. */
+/* Returns true if the group raises MODEL_REASON_GROUP_BEHIND. */
+bool group_is_behind(const struct model_group *g);
+/* Describes up to MODEL_MAX_GROUP_CAUSES groups that have that condition, `r`, and counts the
+ * others in one more cause. Returns the number of causes. */
 int model_group_causes(const struct model *m, const struct model_reason *r,
                        struct model_cause *out);
 /* Format a status for a table cell, such as "ok", "stalled" or "blocked by txn payments-1". They

@@ -1,20 +1,9 @@
-/* Evaluates the health of a cluster and lists its problems ("reasons" in the code), such as offline
- * partitions or fenced brokers.
- *
- * Each problem is a predicate on a partition, topic, broker, log directory, group or voter (see
- * health_conditions.h). The same predicate produces the count on the overview screen and filters
- * the detail screen, so the two agree. */
+#include "console/model/health/health.h"
 
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/links.h"
-
-enum {
-    /* A voter that has not fetched for this long is considered unresponsive. */
-    VOTER_TIMEOUT_MS = 10000,
-    FETCH_TIMEOUT_MS = 2000 /* The default of controller.quorum.fetch.timeout.ms. */
-};
 
 const char *model_reason_name(enum model_reason_id id)
 {
@@ -56,74 +45,6 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
 {
     const struct health_condition *c = health_condition_of(id);
     return id == MODEL_REASON_NONE || (c->of_voter != NULL && c->of_voter(m, v));
-}
-
-/* Returns the current time by the quorum leader's clock, which may differ from the local clock. The
- * leader reports the current time as its own last fetch time. */
-static int64_t quorum_now_ms(const struct model *m)
-{
-    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
-        if (v->node == m->quorum.leader && model_known(v->last_fetch_ms)) {
-            return v->last_fetch_ms;
-        }
-    }
-    return m->parts[MODEL_QUORUM].read_ms;
-}
-
-/* Returns true if a quorum voter appears to be alive, judging by its last fetch time. Older brokers
- * do not report fetch times. In that case, a voter with a known log end offset is assumed to be
- * alive. */
-bool model_voter_is_active(const struct model *m, const struct model_voter *v)
-{
-    if (v->node == m->quorum.leader) {
-        return true;
-    }
-    return model_known(v->last_fetch_ms) ? quorum_now_ms(m) - v->last_fetch_ms <= VOTER_TIMEOUT_MS
-                                         : model_known(v->end_offset);
-}
-
-bool model_voter_is_dependable(const struct model *m, const struct model_voter *v)
-{
-    const struct model_broker *b = model_find_broker(m, v->node);
-    bool suspect = b != NULL && (b->fenced || b->unresponsive_since_ms != 0);
-    bool late =
-        model_known(v->last_fetch_ms) && quorum_now_ms(m) - v->last_fetch_ms > FETCH_TIMEOUT_MS;
-    return v->voter && model_voter_is_active(m, v) && !suspect && !late;
-}
-
-struct model_voters model_count_voters(const struct model *m)
-{
-    struct model_voters n = {0};
-    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
-        n.all += v->voter;
-        n.active += v->voter && model_voter_is_active(m, v);
-        n.unreachable +=
-            v->voter && model_find_broker(m, v->node) != NULL && !model_broker_responds(m, v->node);
-    }
-    return n;
-}
-
-bool model_quorum_is_lost(const struct model *m)
-{
-    return m->quorum.lost ||
-           (m->parts[MODEL_QUORUM].read_ms != 0 && m->quorum.leader == MODEL_NO_BROKER);
-}
-
-static bool is_following_voter(const struct model *m, const struct model_voter *v)
-{
-    return v->voter && m->quorum.leader != MODEL_NO_BROKER && v->node != m->quorum.leader;
-}
-
-bool model_voter_is_unresponsive(const struct model *m, const struct model_voter *v)
-{
-    return is_following_voter(m, v) && !model_voter_is_active(m, v);
-}
-
-bool model_voter_is_behind(const struct model *m, const struct model_voter *v)
-{
-    return is_following_voter(m, v) && model_voter_is_active(m, v) &&
-           model_known(v->last_caught_ms) && v->last_caught_ms > 0 &&
-           quorum_now_ms(m) - v->last_caught_ms > VOTER_TIMEOUT_MS;
 }
 
 static bool was_read(const struct model *m, enum model_part_id part)
@@ -313,11 +234,6 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
     return count + add_unread(m, out + count);
 }
 
-int64_t model_now_ms(const struct model *m)
-{
-    return m->unreachable_ms != 0 ? m->unreachable_ms : m->taken_ms;
-}
-
 enum model_health model_evaluate_health(const struct model *m)
 {
     return model_evaluate_health_without(m, MODEL_REASON_COUNT);
@@ -350,17 +266,4 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
         return MODEL_HEALTH_UNKNOWN;
     }
     return worst != MODEL_HEALTH_CRITICAL && !metadata_current ? MODEL_HEALTH_UNKNOWN : worst;
-}
-
-const char *model_health_name(enum model_health v)
-{
-    return v == MODEL_HEALTH_OK         ? "ok"
-           : v == MODEL_HEALTH_WARNING  ? "warning"
-           : v == MODEL_HEALTH_CRITICAL ? "critical"
-                                        : "unknown";
-}
-
-const char *model_severity_name(enum model_health severity)
-{
-    return severity == MODEL_HEALTH_OK ? "notice" : model_health_name(severity);
 }

@@ -3,18 +3,15 @@
 #include "common/base/disk_account.h"
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
-#include "console/model/snapshot/backup.h"
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/healing.h"
-#include "console/model/snapshot/links.h"
 #include "console/model/snapshot/policy_usage.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/snapshot/set_aside_report.h"
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/base/time_format.h"
 #include "console/model/snapshot/transactions.h"
 
@@ -60,19 +57,6 @@ DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
 DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > HEALTH_DISK_PERCENT);
 DEFINE_TEST(has_waiting_copy, model_dir, d, d->account != NULL && d->account->waiting_bytes > 0);
 DEFINE_TEST(is_in_outage, model_group, g, g->in_outage && !g->muted);
-
-/* A group without consumers is reported only while its lag grows. */
-static bool is_behind(const struct model_group *g)
-{
-    if (g->muted || (g->in_outage && g->progress <= MODEL_STALLED)) {
-        return false;
-    }
-    if (g->progress == MODEL_STOPPED) {
-        return g->lag_trend == MODEL_GROWING;
-    }
-    return g->may_be_stalled || (g->progress > MODEL_STOPPED &&
-                                 (g->progress != MODEL_BELOW_START || g->member_count > 0));
-}
 
 static void describe_blocked_groups(const struct model *m, struct model_cause *out)
 {
@@ -998,7 +982,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .cause = "consumers are stuck or slower than producers",
         .advice = "see: barnabas group list",
         .view = "groups", .name = "falling behind",
-        .of_group = is_behind, .describe_each = model_group_causes,
+        .of_group = group_is_behind, .describe_each = model_group_causes,
         .alerts[0] = {.name = "BarnabasGroupStalled", .duration = "5m",
             .expr = "count by (job, consumergroup, topic) (kafka_consumergroup_lag > 0 and "
                 "kafka_consumergroup_lag offset 10m > 0 and "

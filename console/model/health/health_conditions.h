@@ -7,7 +7,7 @@
  * tests/integration/test_prometheus.py. */
 #pragma once
 
-#include "console/model/text/causes.h"
+#include "console/model/health/condition_causes.h"
 
 /* A Prometheus alerting rule. It has the severity of its condition. */
 struct health_alert {
@@ -60,16 +60,6 @@ struct health_condition {
 };
 
 const struct health_condition *health_condition_of(enum model_reason_id id);
-
-/* A condition that a node has detected itself (common/wire/node_conditions.h). */
-struct health_report {
-    int32_t node;
-    const char *key; /* A key that only a later release reports is ignored. */
-    const char *detail;
-    int64_t read_ms;
-};
-
-enum { HEALTH_MAX_REPORTS = 1024, HEALTH_REPORT_LIFETIME_MS = 30000 };
 
 /* Returns true if `report` is a current one of `c`, and adds to what the row's functions find. */
 bool health_report_applies(const struct model *m, const struct health_report *report,

@@ -1,10 +1,10 @@
 #include "console/model/prediction/outage.h"
 
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/links.h"
-#include "console/base/text_format.h"
 
 bool outage_includes(const struct outage *o, int32_t node)
 {

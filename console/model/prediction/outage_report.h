@@ -2,7 +2,6 @@
 #pragma once
 
 #include "console/model/prediction/outage.h"
-#include "console/base/text_format.h"
 
 /* The data from which a report is made, with one bit per enum model_part_id. */
 enum {
@@ -29,7 +28,7 @@ struct outage_client_risk {
     enum outage_effect worst; /* The worst effect on those. */
 };
 
-enum { OUTAGE_SUMMARY_LINES = 4, OUTAGE_MAX_NOTES = 8 };
+enum { OUTAGE_MAX_NOTES = 8 };
 
 struct outage_report {
     struct outage outage;
@@ -59,11 +58,5 @@ enum err outage_select(const struct model *m, const char *rack, const char *ids,
 /* The report is allocated in `arena`, and points into the snapshot and o->nodes. */
 struct outage_report outage_report_of(const struct outage *o, struct arena *arena);
 
-/* Appends line `index` of the summary to `out`. Returns false if there
- * is no such line. The text is not sanitized. */
-bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_MAX]);
-/* Appends the consequences for a group or transactional id, such as "cannot commit offsets". */
-void outage_group_text(const struct outage_client_risk *risk, char out[TEXT_MAX]);
-void outage_transaction_text(const struct outage_client_risk *risk, char out[TEXT_MAX]);
 /* Appends ids as "1,4,3". */
 void outage_ids_text(const int32_t *ids, int count, char out[TEXT_MAX]);

@@ -2,8 +2,11 @@
  * count by the remaining bytes, and bounds the snapshot's memory. */
 #include "console/model/recording/codec.h"
 
+#include "console/model/derive.h"
+#include "console/model/health/timeline_merge.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/shared_topics.h"

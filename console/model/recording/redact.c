@@ -3,7 +3,9 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
+#include "console/model/derive.h"
 #include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/snapshot/timeline.h"
 

@@ -1,7 +1,6 @@
 #include "console/model/snapshot/backup.h"
 
 #include "console/model/snapshot/broker_status.h"
-#include "console/model/health/group_causes.h"
 #include "console/model/snapshot/tiering.h"
 
 int backup_compare_restores(const void *left, const void *right)
@@ -96,49 +95,4 @@ const char *backup_state_of(const struct model *m, const struct model_topic *t)
         return sum.exposure_ms.number == MODEL_NONE ? "no backup" : NULL;
     }
     return health.state == BACKUP_STATE_PASSED ? "ok" : "unchecked";
-}
-
-int backup_describe_problems(const struct model *m, const struct model_reason *r,
-                             struct model_cause *out)
-{
-    struct model_cause blank = {
-        .reason = r->id, .severity = r->severity, .remedy = "see: barnabas backup describe"};
-    struct model_cause *c = out;
-    int missed = 0;
-    int failing = 0;
-    if (backup_foreign_owner(m) != NULL) {
-        *c = blank;
-        text_add(c->what, "cluster %s owns the key prefix", backup_foreign_owner(m));
-        text_add(c->symptoms, "nothing is tiered, backed up or deleted in remote storage");
-        text_format(
-            c++->remedy,
-            "if that cluster is gone for good, run: barnabas backup claim --confirm cluster");
-    }
-    FOR_EACH(t, m->topics, m->topic_count) {
-        if (!t->is_idle && backup_misses_target(backup_totals_of(t)) && missed++ == 0) {
-            *c = blank;
-            text_add(c->symptoms, "a restore of %s would lack the last %s", t->name,
-                     TEXT_AGE(backup_totals_of(t).exposure_ms.number));
-        }
-    }
-    if (missed > 0) {
-        text_add(c++->what, "%d %s backup target", missed,
-                 missed == 1 ? "topic misses its" : "topics miss their");
-    }
-    c += backup_health_find_warning(m, c);
-    FOR_EACH(restore, m->restores, m->restore_count) {
-        if (restore->error != NULL && failing++ == 0) {
-            *c = blank;
-            text_add(c->what, "the %s of %s is failing", restore->is_done ? "take-over" : "restore",
-                     restore->topic);
-            text_add(c++->symptoms, "%s", restore->error);
-        }
-    }
-    return (int)(c - out);
-}
-
-int64_t backup_count_problems(const struct model *m)
-{
-    struct model_cause causes[MODEL_MAX_BACKUP_CAUSES];
-    return backup_describe_problems(m, &(struct model_reason){0}, causes);
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "console/model/snapshot/backup_health.h"
-#include "console/model/text/causes.h"
 #include "console/model/snapshot/field_value.h"
 
 #define BACKUP_UNSUPPORTED_TEXT "Apache Kafka and Barnabas 0.9.0 cannot restore or undelete topics"
@@ -65,8 +64,3 @@ bool backup_misses_target(struct backup_totals sum);
 const char *backup_error_of(const struct model *m, const struct model_topic *t);
 /* Returns a state such as "ok" or "restoring", or NULL if it is unknown. */
 const char *backup_state_of(const struct model *m, const struct model_topic *t);
-
-/* The functions of MODEL_REASON_BACKUP, which has several causes; see health_conditions.h. */
-int64_t backup_count_problems(const struct model *m);
-int backup_describe_problems(const struct model *m, const struct model_reason *r,
-                             struct model_cause *out);

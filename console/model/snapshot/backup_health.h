@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/wire/backup.h"
-#include "console/model/text/causes.h"
+#include "console/model/snapshot/model.h"
 
 /* See these fields in common/wire/schema/describe_statistics.msg. Times are Unix times, or 0. */
 struct partition_backup_health {
@@ -27,16 +27,10 @@ struct topic_backup_health {
     int lost_count;
 };
 
+/* Returns a pending check if the partition has no report. `p` may be NULL. */
+const struct partition_backup_health *backup_health_at(const struct model_partition *p);
 struct topic_backup_health backup_health_of(const struct model_topic *t);
 /* Returns the age of the oldest check, MODEL_UNKNOWN, or MODEL_NONE without a backup. */
 int64_t backup_health_check_age_ms(const struct model *m, const struct model_topic *t);
 /* Returns true if the partition has no finding, so that its topic may count as idle. */
 bool backup_health_is_quiet(const struct model_partition *p);
-
-enum { BACKUP_MAX_FINDINGS = 4 };
-
-/* Describes the topic's findings, and returns their number. Warnings precede notices. */
-int backup_health_describe(const struct model_topic *t,
-                           struct model_cause out[BACKUP_MAX_FINDINGS]);
-/* Describes the first warning of any topic. Returns false if there is none. */
-bool backup_health_find_warning(const struct model *m, struct model_cause *out);

@@ -3,7 +3,6 @@
  * estimate of the bytes produced; the rest comes from DescribeStatistics. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
 #include "console/model/snapshot/tiering.h"
 
@@ -26,6 +25,8 @@ enum broker_latency {
 /* The most basic first: a broker that hardly runs also has slow syncs and lagging replicas. */
 enum broker_slowness { SLOW_RESPONSES, SLOW_DISK, SLOW_FOLLOWER, SLOWNESS_KINDS };
 
+enum { SLOW_RESPONSE_MS = 1000 }; /* In addition to the network's round trip. */
+
 /* A leaky bucket that tells lasting slowness from a single pause, and keeps a warning steady while
  * the measurements vary. */
 struct slowness {
@@ -43,6 +44,21 @@ enum broker_contact {
     CONTACT_DENIED,      /* The TLS handshake or the login failed, so a process is running. */
     CONTACT_SILENT,      /* It is fenced, and has neither refused nor answered a probe. */
     CONTACT_WHILE_FENCED /* It responded. */
+};
+
+enum { PAUSE_WINDOW_MS = 20000, PAUSE_MAX_COUNT = 100 };
+
+/* The times at which a broker did not run or respond. health/broker_pauses.h keeps them. */
+struct broker_pauses {
+    bool is_self_reported;
+    int64_t known_since_ms; /* The start of the broker's history or of the probes, or 0. */
+    int64_t down_since_ms;  /* When the current outage began, or 0. */
+    int64_t count;          /* Since the start. `items` is a ring of the latest. */
+    struct broker_pause {
+        int64_t ended_ms;
+        int32_t length_ms;
+        bool is_outage; /* The broker was down, fenced or unreachable. */
+    } items[PAUSE_MAX_COUNT];
 };
 
 struct broker_counters;
@@ -74,7 +90,7 @@ struct broker_status {
     const char *slow_dir;   /* The log directory behind slowness[SLOW_DISK], or NULL. */
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
-    struct model_client_failure *client_failures; /* See client_failures.h. */
+    struct model_client_failure *client_failures; /* See clients.h. */
     int client_failure_count;
     bool reports_client_failures;
     struct tiering_failure remote_storage_failure;
@@ -130,28 +146,12 @@ const struct broker_status *broker_status_of(const struct model_broker *b);
 /* Returns the broker's writable status, allocating it on first use. */
 struct broker_status *broker_status_set(struct model *draft, struct model_broker *b);
 
-/* These add a measurement taken at `now_ms`. `dir` must be owned by the snapshot. */
-void broker_add_response_time(struct model *draft, struct model_broker *b, int64_t response_us,
-                              int64_t now_ms);
-void broker_add_sync_time(struct model *draft, struct model_broker *b, const char *dir,
-                          int64_t sync_ms, int64_t now_ms);
-/* Measures the lag of in-sync followers, estimates the traffic of brokers that do not report it,
- * and discards outdated measurements. `previous` is the previous snapshot, or NULL. */
-void broker_status_update(struct model *draft, const struct model *previous);
-
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind);
 bool broker_is_fenced_but_running(const struct model_broker *b);
 /* Returns true if the broker lacks metadata for longer than propagation explains. */
 bool broker_has_old_metadata(const struct model_broker *b);
 /* Completes "broker 3 is ..." for a broker that is not alive or does not respond. */
 const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX]);
-/* Returns true if a broker that the console could not ask may still have a controller. */
-bool broker_may_hide_controller(const struct model *m);
-/* Returns true if a few more polls would show whether the broker is slow. */
-bool broker_needs_samples(const struct model *m, const struct model_broker *b);
-/* Returns true if the broker has answered slowly, and has been observed too briefly for a verdict.
- */
-bool broker_is_suspect(const struct model *m, const struct model_broker *b);
 /* Returns the latest response time, or the time for which a response is overdue if that is longer.
  */
 int64_t broker_response_us(const struct model_broker *b);
@@ -161,5 +161,7 @@ const char *broker_full_dir(const struct model_broker *b);
 /* Formats a latency as "0.4 ms", "12 ms" or "2.5 s", or a placeholder if it is unavailable. */
 char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX]);
 
+/* Returns a display name such as "up", "slow", "fenced" or "missing". */
+const char *model_broker_state(const struct model_broker *b);
 /* Like model_broker_state(), with the word that the health panel has for a dead broker: "down". */
 const char *broker_state_label(const struct model_broker *b);

@@ -1,6 +1,6 @@
 #include "console/model/snapshot/clients.h"
 
-#include "console/model/text/security_syntax.h"
+#include "console/model/snapshot/security_names.h"
 
 /* A request counts as this many bytes, so that a flood of small ones ranks high too. */
 enum { REQUEST_LOAD_BYTES = 1024 };
@@ -37,73 +37,6 @@ int64_t client_load(const struct client_rates *rates)
     return model_from_double(positive(rates->milli[CLIENT_BYTES_IN]) +
                              positive(rates->milli[CLIENT_BYTES_OUT]) +
                              positive(rates->milli[CLIENT_REQUESTS]) * REQUEST_LOAD_BYTES);
-}
-
-DEFINE_ORDER(by_descending_load, int64_t, COMPARE(*b, *a));
-
-/* Returns the load of the lightest partition that fits, or -1 if all of them do. */
-static int64_t lightest_load(const struct model_client *clients, int count, int max_partitions)
-{
-    size_t total = ARRAY_SUM(size_t, client, clients, count, (size_t)client->partition_count);
-    if (total <= (size_t)max_partitions) {
-        return -1;
-    }
-    AUTO_FREE int64_t *loads = mem_array(total, sizeof *loads);
-    int64_t *at = loads;
-    for (int i = 0; i < count; i++) {
-        for (int k = 0; k < clients[i].partition_count; k++) {
-            *at++ = client_load(&clients[i].partitions[k].rates);
-        }
-    }
-    qsort(loads, total, sizeof *loads, by_descending_load);
-    return loads[max_partitions - 1];
-}
-
-static int count_heavier(const struct model_client *c, int64_t load)
-{
-    int count = 0;
-    while (count < c->partition_count && client_load(&c->partitions[count].rates) > load) {
-        count++;
-    }
-    return count;
-}
-
-static void trim_partitions(struct model_clients *to, int max_partitions)
-{
-    int64_t lightest = lightest_load(to->items, to->count, max_partitions);
-    int ties = max_partitions; /* The room for partitions whose load is `lightest`. */
-    for (int i = 0; i < to->count; i++) {
-        ties -= count_heavier(&to->items[i], lightest);
-    }
-    for (struct model_client *c = to->items; c < to->items + to->count; c++) {
-        const struct client_partition *from = c->partitions;
-        int count = count_heavier(c, lightest);
-        for (;
-             ties > 0 && count < c->partition_count && client_load(&from[count].rates) == lightest;
-             ties--) {
-            count++;
-        }
-        c->partition_count = count;
-    }
-}
-
-struct model_clients *clients_copy(struct arena *arena, const struct model_clients *from,
-                                   int max_clients, int max_partitions)
-{
-    if (from == NULL) {
-        return NULL;
-    }
-    struct model_clients *to = arena_dup(arena, from, sizeof *from);
-    to->count = MIN(from->count, max_clients);
-    LOCAL_ARENA(scratch);
-    to->items = arena_dup(&scratch, from->items, (size_t)to->count * sizeof *to->items);
-    for (int i = to->count; i < from->count; i++) {
-        client_rates_add(&to->omitted, &from->items[i].rates);
-        to->omitted_count = model_sum(to->omitted_count, 1);
-    }
-    trim_partitions(to, max_partitions);
-    fields_copy(arena, &client_list_fields, to);
-    return to;
 }
 
 void clients_name(struct arena *arena, struct model_client *client)
@@ -251,75 +184,6 @@ const struct client_flood *client_flood_of(const struct model *m, const struct m
 bool client_is_flooding(const struct model *m, const struct model_client *client)
 {
     return client_flood_of(m, client) != NULL;
-}
-
-void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX])
-{
-    if (flood->client_id == NULL) {
-        text_add(out, "user %.100s at %.64s", flood->user, flood->host);
-    } else {
-        text_add(out, "client %.100s (%.100s at %.64s)",
-                 client_label(flood->client_id, TEXT_BUFFER), flood->user, flood->host);
-    }
-}
-
-/* Appends "4200 requests/s, 93% of the broker's". */
-static void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX])
-{
-    if (flood->measure == CLIENT_REQUESTS) {
-        text_add(out, "%s requests/s", text_group_digits(TEXT_RATE(flood->rate_milli)));
-    } else {
-        text_add(out, "%s/s %s", TEXT_SIZE(flood->rate_milli / 1000),
-                 flood->measure == CLIENT_BYTES_IN ? "in" : "out");
-    }
-    text_add(out, ", %d%% of the broker's total", flood->percent);
-}
-
-int64_t clients_count_floods(const struct model *m)
-{
-    return clients_of(m)->flood_count;
-}
-
-static bool same_source(const struct client_flood *a, const struct client_flood *b)
-{
-    return strcmp(a->user, b->user) == 0 && strcmp(a->host, b->host) == 0 &&
-           str_equal(a->client_id, b->client_id);
-}
-
-/* A client chooses its own id, so a shell must not interpret any of the command's characters. The
- * size limit also excludes the names that a broker has truncated. */
-static bool is_safe_to_paste(const char *command)
-{
-    enum { MAX_BYTES = 250 };
-    size_t size = strspn(command, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-                                  " %+,-./:=@_");
-    return command[size] == '\0' && size <= MAX_BYTES;
-}
-
-void clients_describe_floods(const struct model *m, struct model_cause *out)
-{
-    const struct model_clients *all = clients_of(m);
-    const struct client_flood *worst = all->floods;
-    for (int i = 1; i < all->flood_count; i++) {
-        worst = all->floods[i].percent > worst->percent ? &all->floods[i] : worst;
-    }
-    int same = ARRAY_SUM(int, item, all->floods, all->flood_count, same_source(worst, item));
-    client_flood_name(worst, out->what);
-    text_add(out->what, " floods broker %d", (int)worst->broker);
-    if (same > 1) {
-        text_add(out->what, " and %d more", same - 1);
-    }
-    client_flood_amount(worst, out->symptoms);
-    if (all->flood_count > same) {
-        text_add(out->symptoms, "; other clients flood %d more", all->flood_count - same);
-    }
-    LOCAL_ARENA(arena);
-    const char *command =
-        client_quota_command(&arena, worst->user, worst->client_id, worst->measure);
-    text_add(out->remedy, ": press = on it in Clients");
-    if (is_safe_to_paste(command)) {
-        text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
-    }
 }
 
 const char *client_quota_command(struct arena *arena, const char *user, const char *client_id,

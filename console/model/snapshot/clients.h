@@ -4,8 +4,9 @@
  * so these say nothing reliable about a client, and must be sanitized before they are displayed. */
 #pragma once
 
+#include "common/wire/client_failure.h"
 #include "common/wire/statistics.h"
-#include "console/model/text/causes.h"
+#include "console/base/text_format.h"
 #include "console/model/snapshot/field_value.h"
 
 enum {
@@ -102,6 +103,26 @@ struct model_clients {
     int flood_count;
 };
 
+enum { BROKER_MAX_CLIENT_FAILURES = 256 };
+
+/* A recent failure of clients, as one broker reports it. The snapshot owns the strings, which are
+ * NULL if unknown. Times are by the console's clock. */
+struct model_client_failure {
+    int32_t broker;
+    enum client_failure_kind kind;
+    enum client_failure_state state;
+    const char *user;
+    const char *host;
+    const char *client_id;
+    const char *object;
+    const char *error;
+    const char *detail;
+    bool is_shared; /* The strings describe only the latest of several different failures. */
+    int64_t count;
+    int64_t first_ms;
+    int64_t last_ms;
+};
+
 /* Returns m->clients, or an empty list. Never returns NULL. */
 const struct model_clients *clients_of(const struct model *m);
 /* Returns a deep copy with the busiest clients and partitions, or NULL if `from` is NULL. */
@@ -142,11 +163,6 @@ const struct client_flood *clients_flooding(const struct model *m, int32_t broke
 const struct client_flood *client_flood_of(const struct model *m,
                                            const struct model_client *client);
 bool client_is_flooding(const struct model *m, const struct model_client *client);
-/* Appends "client crawler (alice at 10.0.0.7)". */
-void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX]);
-/* The functions of MODEL_REASON_FLOODING. The cause names the flood with the largest share. */
-int64_t clients_count_floods(const struct model *m);
-void clients_describe_floods(const struct model *m, struct model_cause *out);
 /* Returns the start of the command that limits a client, such as "quota set user=a client=b
  * produce=". It leaves out a NULL user, and a NULL or empty client id. */
 const char *client_quota_command(struct arena *arena, const char *user, const char *client_id,

@@ -2,7 +2,8 @@
  * workers: their secrets are masked, but they must be sanitized for display. */
 #pragma once
 
-#include "console/model/text/causes.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 /* From best to worst. A state that a later release of Kafka adds is CONNECT_UNKNOWN. */
 enum connect_state {
@@ -98,10 +99,3 @@ int connector_count_tasks(const struct model_connector *c, enum connect_state st
 bool connector_uses_topic(const struct model_connector *c, const char *topic);
 /* Appends a text such as "numbers writes, archive reads (FAILED)" to `out`, and returns it. */
 char *connect_describe_topic(const struct model *m, const char *topic, char out[TEXT_MAX]);
-
-/* The functions of the two health conditions; see health_conditions.h. */
-int64_t connect_count_unavailable(const struct model *m);
-void connect_describe_unavailable(const struct model *m, struct model_cause *out);
-int64_t connect_count_failed(const struct model *m);
-int connect_describe_failed(const struct model *m, const struct model_reason *r,
-                            struct model_cause *out);

@@ -2,8 +2,8 @@
  * them, so model_dir.integrity is NULL for Apache Kafka. See broker/docs/damage.md. */
 #pragma once
 
-#include "console/model/text/causes.h"
-#include "console/model/health/group_causes.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 /* From best to worst. The values are those of the DescribeLogDirs response. */
 enum damage_state {
@@ -79,16 +79,13 @@ int64_t damage_count_unlisted(const struct model *m);
 enum model_reason_id damage_reason(const struct damaged_range *r);
 bool damage_overlaps(const struct damaged_range *a, const struct damaged_range *b);
 /* Returns "repairing", "source unavailable" or "no intact copy". */
-const char *damage_state_name(enum damage_state state);
+static inline const char *damage_state_name(enum damage_state state)
+{
+    static const char *const names[DAMAGE_STATES] = {"repairing", "source unavailable",
+                                                     "no intact copy"};
+    ASSERT((int)state >= 0 && state < DAMAGE_STATES);
+    return names[state];
+}
+
 /* Formats "offset 7" or "offsets 7-9", with the last offset included, and returns `out`. */
 char *damage_offsets_text(const struct damaged_range *r, char out[TEXT_MAX]);
-
-/* Describes the ranges that raise `reason`, and returns the number of causes. A range that is the
- * same on several brokers is one cause. The last cause counts the ranges that do not fit. */
-int damage_causes(const struct model *m, const struct model_reason *reason,
-                  struct model_cause out[MODEL_MAX_DAMAGE_CAUSES]);
-
-/* Returns the number of followers on live brokers that keep records which their leader lacks. */
-int64_t damage_count_conflicts(const struct model *m);
-/* Names the first of those followers in `cause`. */
-void damage_describe_conflicts(const struct model *m, struct model_cause *cause);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/model/snapshot/fields.h"
+#include "console/model/snapshot/model.h"
 
 struct field_source {
     const struct model *model;

@@ -29,12 +29,8 @@ struct group_obstacle {
     int64_t since_ms; /* Since when the console has seen any obstacle. */
 };
 
-/* Sets g->obstacle. Sets g->progress to MODEL_NOT_READY if the group has members, and the obstacle
- * is not one that a starting group passes within GROUP_MIN_OBSERVED_MS. */
-void group_obstacle_update(struct model *draft, struct model_group *g);
-/* Returns true if more samples will show whether the group's obstacle lasts. */
-bool group_obstacle_is_undecided(const struct model_group *g);
-
+/* Returns true if the obstacle is reported at once, and also for a group without members. */
+bool group_obstacle_is_certain(const struct group_obstacle *o);
 const char *group_obstacle_name(const struct group_obstacle *o); /* Such as "no share state". */
 const char *group_obstacle_remedy(const struct group_obstacle *o);
 /* Appends a clause such as "source topic orders does not exist", which is not sanitized. Returns

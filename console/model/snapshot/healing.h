@@ -4,7 +4,8 @@
 #pragma once
 
 #include "common/wire/self_healing.h"
-#include "console/model/text/causes.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 enum { MODEL_MAX_HEALING_ITEMS = 1024 }; /* The limit of each list below. */
 
@@ -90,10 +91,3 @@ char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t
                          char out[TEXT_MAX]);
 char *model_goal_progress(const struct model_goal *g, char out[TEXT_MAX]);
 char *model_obstacle_text(const struct model_obstacle *o, char out[TEXT_MAX]);
-/* Describes the goal's state and the operator's next step. */
-struct model_cause model_goal_cause(const struct model_goal *g);
-
-/* The functions of MODEL_REASON_HEALING; see health_conditions.h. */
-int64_t model_count_healing(const struct model *m);
-int model_healing_causes(const struct model *m, const struct model_reason *r,
-                         struct model_cause *out);

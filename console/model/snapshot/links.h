@@ -4,7 +4,7 @@
 #pragma once
 
 #include "common/wire/link_state.h"
-#include "console/model/text/causes.h"
+#include "console/model/snapshot/model.h"
 
 struct model_link {
     int32_t from;
@@ -52,14 +52,7 @@ bool links_any_undecided(const struct model *m);
 const char *links_state_text(const struct model_link *link);
 /* Completes "node 3 ..." with the reason why its links are unknown, or returns NULL. */
 const char *links_gap_text(const struct link_report *report);
-/* Formats "node 1 cannot reach broker 3 at HOST:PORT (silent)", sanitized, and returns `out`. */
-char *links_text(const struct model_link *link, char out[TEXT_MAX]);
 
-/* The functions of the health condition. */
-int64_t links_count_broken(const struct model *m);
-void links_describe_broken(const struct model *m, struct model_cause *out);
-/* If the broker lags behind a leader that it cannot reach, says so and replaces the remedy. */
-void links_explain_lag(const struct model *m, int32_t broker, struct model_cause *cause);
 /* Returns true if a link to some broker is broken or has just failed, so that moving leaders may
  * stall writes. */
 bool links_any_broker_unreachable(const struct model *m);

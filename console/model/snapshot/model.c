@@ -8,12 +8,6 @@
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/timeline.h"
 
-struct model *model_new(void)
-{
-    return memcpy(mem_alloc(sizeof(struct model)), fields_initial(&model_fields),
-                  sizeof(struct model));
-}
-
 const struct model *model_ref(const struct model *m)
 {
     ASSERT(m->frozen && m->refs > 0);
@@ -46,41 +40,11 @@ void model_unref(const struct model *m)
     }
 }
 
-struct model_broker *model_set_brokers(struct model *draft, int count)
-{
-    ASSERT(!draft->frozen);
-    draft->broker_count = count;
-    return draft->brokers = fields_new(&draft->arena, &broker_fields, count);
-}
-
-struct model_topic *model_set_topics(struct model *draft, int count)
-{
-    ASSERT(!draft->frozen && draft->base == NULL);
-    draft->topic_count = count;
-    return draft->topics = fields_new(&draft->arena, &topic_fields, count);
-}
-
 static void link_partitions(struct model_topic *t)
 {
     for (int i = 0; i < t->partition_count; i++) {
         t->partitions[i].topic = t;
     }
-}
-
-struct model_partition *model_set_partitions(struct model *draft, struct model_topic *t, int count)
-{
-    ASSERT(!draft->frozen);
-    t->partition_count = count;
-    t->partitions = fields_new(&draft->arena, &partition_fields, count);
-    link_partitions(t);
-    return t->partitions;
-}
-
-struct model_replica *model_set_replicas(struct model *draft, struct model_partition *p, int count)
-{
-    ASSERT(!draft->frozen);
-    p->replica_count = count;
-    return p->replicas = fields_new(&draft->arena, &replica_fields, count);
 }
 
 const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r)
@@ -91,43 +55,9 @@ const struct model_replica_progress *model_replica_progress_of(const struct mode
                                : fields_initial(&progress_fields);
 }
 
-struct model_replica_progress *model_set_replica_progress(struct model *draft,
-                                                          struct model_replica *r)
-{
-    ASSERT(!draft->frozen);
-    if (r->progress == NULL) {
-        r->progress = fields_new(&draft->arena, &progress_fields, 1);
-    }
-    return r->progress;
-}
-
-struct model_group *model_set_groups(struct model *draft, int count)
-{
-    ASSERT(!draft->frozen);
-    draft->group_count = count;
-    return draft->groups = fields_new(&draft->arena, &group_fields, count);
-}
-
-struct model_offset model_offset_of(const char *topic, int32_t partition)
-{
-    struct model_offset o = *(const struct model_offset *)fields_initial(&offset_fields);
-    o.topic = topic;
-    o.partition = partition;
-    return o;
-}
-
 const struct model_backlog *model_backlog_of(const struct model_offset *o)
 {
     return o->backlog == NULL ? fields_initial(&backlog_fields) : o->backlog;
-}
-
-struct model_backlog *model_set_backlog(struct model *draft, struct model_offset *o)
-{
-    ASSERT(!draft->frozen);
-    if (o->backlog == NULL) {
-        o->backlog = fields_new(&draft->arena, &backlog_fields, 1);
-    }
-    return o->backlog;
 }
 
 DEFINE_ORDER(by_topic, struct model_topic, COMPARE(a->internal, b->internal),
@@ -331,4 +261,28 @@ const struct model_setting *model_broker_setting(const struct model *m, int32_t 
 int model_live_broker_count(const struct model *m)
 {
     return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
+}
+
+int64_t model_now_ms(const struct model *m)
+{
+    return m->unreachable_ms != 0 ? m->unreachable_ms : m->taken_ms;
+}
+
+bool model_quorum_is_lost(const struct model *m)
+{
+    return m->quorum.lost ||
+           (m->parts[MODEL_QUORUM].read_ms != 0 && m->quorum.leader == MODEL_NO_BROKER);
+}
+
+const char *model_health_name(enum model_health v)
+{
+    return v == MODEL_HEALTH_OK         ? "ok"
+           : v == MODEL_HEALTH_WARNING  ? "warning"
+           : v == MODEL_HEALTH_CRITICAL ? "critical"
+                                        : "unknown";
+}
+
+const char *model_severity_name(enum model_health severity)
+{
+    return severity == MODEL_HEALTH_OK ? "notice" : model_health_name(severity);
 }

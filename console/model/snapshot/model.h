@@ -1,10 +1,12 @@
 /* A snapshot of the cluster's state, as plain data. This module does no I/O.
  *
- * A model starts as a mutable draft with one owner. After model_freeze() it is immutable and shared
- * by reference counting. All of its memory, including strings, is in its own arena.
+ * A model starts as a mutable draft with one owner (draft.h). After model_freeze() it is immutable
+ * and shared by reference counting. All of its memory, including strings, is in its own arena.
+ * This header has the objects that every cluster has, and then their functions. Each other feature,
+ * such as transactions or tiered storage, has a header of its own in this folder.
  *
- * Sentinels: any int64_t count or offset may be MODEL_UNKNOWN, MODEL_DENIED or MODEL_NONE instead
- * of a number; test with model_known(). Timestamps are Unix time in milliseconds.
+ * Any int64_t count or offset may be a sentinel (sentinels.h). Timestamps are Unix time in
+ * milliseconds.
  *
  * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
  * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
@@ -385,7 +387,7 @@ struct model_offset {
      * watermarks. */
     bool lag_read;
     struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
-    struct commit_history *history; /* See group_progress.h. May be NULL, and is not recorded. */
+    struct commit_history *history; /* See commit_history.h. May be NULL, and is not recorded. */
     enum model_progress progress;
 };
 
@@ -568,6 +570,16 @@ struct model_transactions {
     bool idle_omitted;          /* There are too many idle transactional ids to poll. */
 };
 
+/* A condition that a node has detected itself (common/wire/node_conditions.h). */
+struct health_report {
+    int32_t node;
+    const char *key; /* A key that only a later release reports is ignored. */
+    const char *detail;
+    int64_t read_ms;
+};
+
+enum { HEALTH_MAX_REPORTS = 1024, HEALTH_REPORT_LIFETIME_MS = 30000 };
+
 struct model {
     uint32_t refs;
     bool frozen;
@@ -608,7 +620,7 @@ struct model {
     int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
     struct model_restore *restores; /* Sorted by topic; see backup.h. */
     int restore_count;
-    struct health_report *reports; /* See health_conditions.h. */
+    struct health_report *reports;
     int report_count;
     struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */
     struct model_healing *healing; /* May be NULL; see healing.h. */
@@ -652,154 +664,23 @@ struct model {
     int64_t counted[MODEL_REASON_COUNT];
 };
 
-/* Returns an empty, mutable cluster snapshot. Release it with model_unref(). */
-struct model *model_new(void);
-/* Returns a mutable deep copy of `from`. */
-struct model *model_copy(const struct model *from);
-/* Recomputes derived values such as lag and per-broker totals. */
-void model_derive(struct model *draft);
-/* Computes a group's lag from the partitions' latest offsets, which must have been read just after
- * the group's committed offsets. */
-void model_update_lag(const struct model *draft, struct model_group *g);
-/* Makes the cluster snapshot immutable so that it can be shared. Calls model_derive() first if
- * necessary. */
-void model_freeze(struct model *draft);
+/* The snapshot as a whole. */
+
 const struct model *model_ref(const struct model *m);
 void model_unref(const struct model *m); /* Accepts NULL. */
-
-/* Each function allocates `count` new brokers, topics, partitions, replicas or groups in place of
- * the existing ones, and returns the array. Offsets, sizes and rates start as MODEL_UNKNOWN. */
-struct model_broker *model_set_brokers(struct model *draft, int count);
-struct model_topic *model_set_topics(struct model *draft, int count);
-struct model_partition *model_set_partitions(struct model *draft, struct model_topic *t, int count);
-struct model_replica *model_set_replicas(struct model *draft, struct model_partition *p, int count);
-struct model_group *model_set_groups(struct model *draft, int count);
 /* Sorts all arrays. The model_find functions require a sorted model. */
 void model_sort(struct model *draft);
 void model_sort_quorum(struct model *draft);
 void model_sort_settings(struct model_settings *s);
 void model_sort_offsets(struct model_group *g);
-
-/* Returns a group offset entry whose values are all unknown. `topic` is borrowed. */
-struct model_offset model_offset_of(const char *topic, int32_t partition);
-/* Returns true if the committed offset is below the log start offset. */
-bool model_below_log_start(const struct model_offset *o);
-/* Returns the offset's backlog, or a placeholder with unknown values. Never returns NULL. */
-const struct model_backlog *model_backlog_of(const struct model_offset *o);
-/* Returns the offset's writable backlog, allocating it on first use. */
-struct model_backlog *model_set_backlog(struct model *draft, struct model_offset *o);
-/* Returns the first offset, at or after the committed one, that may hold a consumable record. */
-int64_t model_position(const struct model_offset *o);
-/* Returns true if the group is caught up although its committed offset is below the high watermark,
- * because only transaction markers and aborted records follow. */
-bool model_at_marker(const struct model_group *g, const struct model_offset *o);
-/* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
-bool model_at_open_transaction(const struct model_offset *o);
-/* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
-const char *model_progress_name(enum model_progress progress);
-/* Returns true for __remote_log_metadata and the topics that have Metadata's IsInternal flag. Any
- * client may create a topic whose name starts with two underscores, so the name does not tell. */
-bool model_topic_is_internal(const struct model *m, const char *name);
-/* Returns true if `pattern` is the topic's name, or a shell pattern such as "orders.*" that matches
- * it. Only its exact name selects an internal topic. */
-bool model_topic_matches(const struct model_topic *t, const char *pattern);
-/* Returns a display name such as "up", "slow", "fenced" or "missing". */
-const char *model_broker_state(const struct model_broker *b);
-struct model_broker *model_find_broker(const struct model *m, int32_t id);
-/* Returns NULL if the node is not a voter of the metadata quorum. */
-const struct model_voter *model_find_voter(const struct model *m, int32_t node);
-struct model_topic *model_find_topic(const struct model *m, const char *name);
-struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition);
-struct model_partition *model_find_partition(const struct model *m, const char *topic,
-                                             int32_t partition);
-/* Returns the partition of the internal `topic` that holds the state of a group or transactional
- * id, or NULL if the topic is not listed. Source: Kafka's GroupCoordinatorService.partitionFor. */
-struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
-                                                    const char *key);
-/* Returns the partition of __share_group_state that holds a share group's state of `p`. Returns
- * NULL for other groups, if `p` is NULL, or if that topic is not listed. Source: KIP-932. */
-struct model_partition *model_share_state_partition(const struct model *m,
-                                                    const struct model_group *g,
-                                                    const struct model_partition *p);
-struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
-/* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
- * yet. */
-struct model_settings *model_find_settings(const struct model *m, const char *topic,
-                                           int32_t broker);
-/* Returns the configs of the same resource as `key`, or NULL. */
-struct model_settings *model_find_settings_of(const struct model *m,
-                                              const struct model_settings *key);
-const struct model_feature *model_find_feature(const struct model *m, const char *name);
-struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
-struct model_group *model_find_group(const struct model *m, const char *group);
-/* Returns the group's offset entry for a partition, or NULL. Only the first `count` entries are
- * searched, and they must be sorted. */
-struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
-                                       int32_t partition);
-
-/* Returns the offset's partition, or NULL. *topic starts as NULL, and saves the search for the
- * topic of a group's consecutive offsets. */
-struct model_partition *model_consumed_partition(const struct model *m,
-                                                 const struct model_offset *o,
-                                                 const struct model_topic **topic);
-/* Returns true if the leader keeps the partition's offsets up to date with DescribeStatistics. */
-bool model_partition_is_reported(const struct model_partition *p);
-/* Returns true if the coordinator does so for the group's offsets, and its members are unchanged.
- */
-bool model_group_is_current(const struct model_group *g);
-
-/* A partition's health, from best to worst. */
-enum model_fault {
-    MODEL_HEALTHY,
-    MODEL_UNDER_REPLICATED, /* A replica is outside the ISR, ignoring those being added. */
-    MODEL_UNDER_MIN_ISR,    /* The ISR is smaller than min(min.insync.replicas, replicas). */
-    MODEL_OFFLINE           /* The partition has no leader. */
-};
-enum model_fault model_partition_fault(const struct model_partition *p);
-/* Returns the worst fault among the topic's partitions, and counts the faulty partitions. */
-enum model_fault model_worst_fault(const struct model_topic *t, int *faulty);
-const char *model_fault_name(enum model_fault fault);
-int model_in_sync_count(const struct model_partition *p);
-/* Returns true if the replica is outside the ISR and no reassignment explains that. */
-bool model_replica_is_missing(const struct model_replica *r);
-/* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
-bool model_under_replicated(const struct model_partition *p);
-bool model_is_reassigning(const struct model_partition *p);
-/* Returns the number of replicas, excluding those that a reassignment is adding. */
-int model_replication_factor(const struct model_partition *p);
-/* Returns MODEL_UNKNOWN for a topic without partitions. */
-int64_t model_lowest_replication_factor(const struct model_topic *t);
-/* Returns true if the leader is the first replica in the assignment. */
-bool model_leader_is_preferred(const struct model_partition *p);
-/* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */
-const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r);
-/* Returns the replica's writable progress, allocating it on first use. */
-struct model_replica_progress *model_set_replica_progress(struct model *draft,
-                                                          struct model_replica *r);
-
-struct model_lag {
-    int64_t records; /* Offsets behind the leader's log end offset; never negative. */
-    /* The time of this lag measurement: the earlier of the times at which the leader's and the
-     * follower's offsets were read. It is 0 if either offset is unknown. */
-    int64_t taken_ms;
-    /* The lag's margin of error, in records: 0 if the follower is known to lack that many records,
-     * and the whole lag if it is only an upper bound or may be in flight. */
-    int64_t noise;
-};
-/* Returns how far replica `r` is behind the partition's leader. */
-struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
-/* Returns the largest follower lag in a partition. It returns 0 only if every
- * follower is known to be caught up. The result may be unavailable; check it with model_known(). */
-int64_t model_worst_lag(const struct model_partition *p);
-
-/* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
- * to have no lag. The result may be unavailable; check it with model_known(). */
-int64_t model_group_lag(const struct model_group *g);
-/* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
-bool model_group_is_rebalancing(const struct model_group *g);
-
-/* Returns the disk usage of the directory's volume, or MODEL_UNKNOWN. */
-int64_t model_dir_used_percent(const struct model_dir *d);
+/* Returns the time of the latest poll, successful or not. Ages on screen are relative to this
+ * time. */
+int64_t model_now_ms(const struct model *m);
+/* Returns "ok", "warning", "critical" or "unknown". */
+const char *model_health_name(enum model_health v);
+/* Returns the label for a health problem's severity: "notice", "warning", "critical" or
+ * "unknown". */
+const char *model_severity_name(enum model_health severity);
 
 struct model_counts {
     int64_t brokers; /* The number of live brokers. */
@@ -817,92 +698,148 @@ struct model_counts {
  * MODEL_DENIED if its data has not been fetched. */
 struct model_counts model_count(const struct model *m);
 
-/* Caches the health condition counts so that redraws are cheap. Called by model_freeze(). */
-void model_count_reasons(struct model *draft);
-
-/* Returns the time of the latest poll, successful or not. Ages on screen are relative to this
- * time. */
-int64_t model_now_ms(const struct model *m);
-
-/* The categories of data that must be polled to evaluate the cluster's health. */
-enum {
-    MODEL_HEALTH_PARTS =
-        1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
-};
-/* Those that the overview and `cluster describe` summarize. */
+/* The categories of data that the overview and `cluster describe` summarize. */
 enum {
     MODEL_OVERVIEW_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS |
                            1u << MODEL_QUORUM | 1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS |
                            1u << MODEL_LOG_DIRS
 };
-/* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
- * data that could reveal one is missing. */
-enum model_health model_evaluate_health(const struct model *m);
-/* Does the same as if the conditions from `ignored` on did not hold. */
-enum model_health model_evaluate_health_without(const struct model *m,
-                                                enum model_reason_id ignored);
 
-/* One health condition, with the text shown to the operator. */
-struct model_reason {
-    enum model_reason_id id;
-    /* OK means that the condition is only informational; UNKNOWN means that data could not be
-     * fetched. */
-    enum model_health severity;
-    int64_t count;    /* The number of affected objects, or 0 if not applicable. */
-    int64_t since_ms; /* When the console first saw the condition, or 0 if that is unknown. */
-    /* A label such as "partitions offline". It is valid until the model is freed. */
-    const char *what;
-    char named[64];     /* A label with broker ids, such as "broker 3 missing", or "". */
-    const char *cause;  /* The likely cause, or "". */
-    const char *advice; /* The suggested remedy, or "". */
-};
-enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
-/* Fills `out` with the current health conditions, most severe first, and returns their number. */
-int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS]);
-/* Formats a condition, such as "partitions offline: 12", and returns `out`. */
-char *model_reason_text(const struct model_reason *r, char *out, size_t size);
-/* Returns a short name such as "offline" or "fenced", or "" for MODEL_REASON_NONE. */
-const char *model_reason_name(enum model_reason_id id);
-/* Each predicate tests whether a health condition affects an object. MODEL_REASON_NONE matches
- * every object. */
-bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p);
-bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t);
-bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b);
-bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d);
-bool model_reason_of_group(enum model_reason_id id, const struct model_group *g);
-bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
-                           const struct model_voter *v);
-/* Returns true if the voter is the quorum leader or has recently fetched from it. */
-bool model_voter_is_active(const struct model *m, const struct model_voter *v);
-/* These test a voter other than the leader: whether it has stopped fetching, and whether it fetches
- * but does not catch up. */
-bool model_voter_is_unresponsive(const struct model *m, const struct model_voter *v);
-bool model_voter_is_behind(const struct model *m, const struct model_voter *v);
-/* A stricter test for deciding whether another voter may stop: a node that has just died still
- * counts as active for some seconds. Returns false for an observer. */
-bool model_voter_is_dependable(const struct model *m, const struct model_voter *v);
-struct model_voters {
-    int all;
-    int active;
-    int unreachable; /* Voters that are also brokers, and are down or unresponsive as such. */
-};
-/* Returns true if the cluster has no active controller. */
-bool model_quorum_is_lost(const struct model *m);
-struct model_voters model_count_voters(const struct model *m);
-/* Returns "ok", "warning", "critical" or "unknown". */
-const char *model_health_name(enum model_health v);
-/* Returns the label for a health problem's severity: "notice", "warning", "critical" or
- * "unknown". */
-const char *model_severity_name(enum model_health severity);
+/* Brokers and the quorum. Here and below, a function that finds an object returns NULL if there is
+ * none, and its result belongs to the snapshot. */
 
+struct model_broker *model_find_broker(const struct model *m, int32_t id);
 /* Returns true if the broker exists and is alive. */
 bool model_broker_is_alive(const struct model *m, int32_t id);
 int model_live_broker_count(const struct model *m);
-/* Returns one of a broker's configs, or NULL if it is not listed or has not been read. */
-const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
-                                                 const char *name);
+/* Returns the disk usage of the directory's volume, or MODEL_UNKNOWN. */
+int64_t model_dir_used_percent(const struct model_dir *d);
+/* Returns NULL if the node is not a voter of the metadata quorum. */
+const struct model_voter *model_find_voter(const struct model *m, int32_t node);
+/* Returns true if the cluster has no active controller. */
+bool model_quorum_is_lost(const struct model *m);
+
+/* Topics. */
+
+struct model_topic *model_find_topic(const struct model *m, const char *name);
+/* Returns true for __remote_log_metadata and the topics that have Metadata's IsInternal flag. Any
+ * client may create a topic whose name starts with two underscores, so the name does not tell. */
+bool model_topic_is_internal(const struct model *m, const char *name);
+/* Returns true if `pattern` is the topic's name, or a shell pattern such as "orders.*" that matches
+ * it. Only its exact name selects an internal topic. */
+bool model_topic_matches(const struct model_topic *t, const char *pattern);
+/* Returns MODEL_UNKNOWN for a topic without partitions. */
+int64_t model_lowest_replication_factor(const struct model_topic *t);
+
+/* Partitions. */
 
 /* Declares `p` as a pointer to each partition of each topic in turn. The body must not `break`. */
 #define FOR_EACH_PARTITION(p, m)                                                                   \
     FOR_EACH(p##_topic, (m)->topics, (m)->topic_count)                                             \
         FOR_EACH(p, p##_topic->partitions, p##_topic->partition_count)
+
+struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition);
+struct model_partition *model_find_partition(const struct model *m, const char *topic,
+                                             int32_t partition);
+/* Returns the partition of the internal `topic` that holds the state of a group or transactional
+ * id, or NULL if the topic is not listed. Source: Kafka's GroupCoordinatorService.partitionFor. */
+struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
+                                                    const char *key);
+/* Returns the partition of __share_group_state that holds a share group's state of `p`. Returns
+ * NULL for other groups, if `p` is NULL, or if that topic is not listed. Source: KIP-932. */
+struct model_partition *model_share_state_partition(const struct model *m,
+                                                    const struct model_group *g,
+                                                    const struct model_partition *p);
+/* Returns true if the leader keeps the partition's offsets up to date with DescribeStatistics. */
+bool model_partition_is_reported(const struct model_partition *p);
+int model_in_sync_count(const struct model_partition *p);
+/* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
+bool model_under_replicated(const struct model_partition *p);
+bool model_is_reassigning(const struct model_partition *p);
+/* Returns the number of replicas, excluding those that a reassignment is adding. */
+int model_replication_factor(const struct model_partition *p);
+/* Returns true if the leader is the first replica in the assignment. */
+bool model_leader_is_preferred(const struct model_partition *p);
+
+/* A partition's health, from best to worst. */
+enum model_fault {
+    MODEL_HEALTHY,
+    MODEL_UNDER_REPLICATED, /* A replica is outside the ISR, ignoring those being added. */
+    MODEL_UNDER_MIN_ISR,    /* The ISR is smaller than min(min.insync.replicas, replicas). */
+    MODEL_OFFLINE           /* The partition has no leader. */
+};
+enum model_fault model_partition_fault(const struct model_partition *p);
+/* Returns the worst fault among the topic's partitions, and counts the faulty partitions. */
+enum model_fault model_worst_fault(const struct model_topic *t, int *faulty);
+const char *model_fault_name(enum model_fault fault);
+
+/* Replicas. */
+
+struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
+/* Returns true if the replica is outside the ISR and no reassignment explains that. */
+bool model_replica_is_missing(const struct model_replica *r);
+/* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */
+const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r);
+/* Returns how far the offset `own` is behind `end`: at least 0, or a sentinel if one is missing. */
+int64_t model_lag_behind(int64_t end, int64_t own);
+
+struct model_lag {
+    int64_t records; /* Offsets behind the leader's log end offset; never negative. */
+    /* The time of this lag measurement: the earlier of the times at which the leader's and the
+     * follower's offsets were read. It is 0 if either offset is unknown. */
+    int64_t taken_ms;
+    /* The lag's margin of error, in records: 0 if the follower is known to lack that many records,
+     * and the whole lag if it is only an upper bound or may be in flight. */
+    int64_t noise;
+};
+/* Returns how far replica `r` is behind the partition's leader. */
+struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
+
+/* Groups and their offsets. */
+
+struct model_group *model_find_group(const struct model *m, const char *group);
+/* Returns true if the coordinator keeps the group's offsets up to date with DescribeStatistics, and
+ * its members are unchanged. */
+bool model_group_is_current(const struct model_group *g);
+/* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
+bool model_group_is_rebalancing(const struct model_group *g);
+/* Returns true if a KIP-848 rebalance cannot finish until this member acts. The result is always
+ * false in a classic group, because DescribeGroups does not say which members have rejoined. */
+bool group_waits_for(const struct model_group *g, const struct model_member *member);
+/* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
+const char *model_progress_name(enum model_progress progress);
+/* Returns the group's offset entry for a partition, or NULL. Only the first `count` entries are
+ * searched, and they must be sorted. */
+struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
+                                       int32_t partition);
+/* Returns the offset's partition, or NULL. *topic starts as NULL, and saves the search for the
+ * topic of a group's consecutive offsets. */
+struct model_partition *model_consumed_partition(const struct model *m,
+                                                 const struct model_offset *o,
+                                                 const struct model_topic **topic);
+/* Returns the offset's backlog, or a placeholder with unknown values. Never returns NULL. */
+const struct model_backlog *model_backlog_of(const struct model_offset *o);
+/* Returns the first offset, at or after the committed one, that may hold a consumable record. */
+int64_t model_position(const struct model_offset *o);
+/* Returns true if the committed offset is below the log start offset. */
+bool model_below_log_start(const struct model_offset *o);
+/* Returns true if the group is caught up although its committed offset is below the high watermark,
+ * because only transaction markers and aborted records follow. */
+bool model_at_marker(const struct model_group *g, const struct model_offset *o);
+/* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
+bool model_at_open_transaction(const struct model_offset *o);
+
+/* Configs and features. */
+
+/* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
+ * yet. */
+struct model_settings *model_find_settings(const struct model *m, const char *topic,
+                                           int32_t broker);
+/* Returns the configs of the same resource as `key`, or NULL. */
+struct model_settings *model_find_settings_of(const struct model *m,
+                                              const struct model_settings *key);
+struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
+/* Returns one of a broker's configs, or NULL if it is not listed or has not been read. */
+const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
+                                                 const char *name);
+const struct model_feature *model_find_feature(const struct model *m, const char *name);

@@ -1,7 +1,5 @@
 #include "console/model/snapshot/security.h"
 
-#include "console/model/snapshot/fields.h"
-
 const struct security_kind_info security_kinds[SECURITY_KINDS] = {
     [SECURITY_USER] = {"user", "SCRAM credential", MODEL_USERS, "Describe"},
     [SECURITY_ACL] = {"acl", "ACL", MODEL_ACLS, "Describe"},
@@ -74,11 +72,6 @@ const char *security_user_name(const char *principal)
 {
     size_t size = strlen(SECURITY_USER_PREFIX);
     return strncmp(principal, SECURITY_USER_PREFIX, size) == 0 ? principal + size : principal;
-}
-
-void security_copy_entry(struct arena *arena, struct security_entry *e)
-{
-    fields_copy(arena, &security_entry_fields, e);
 }
 
 const char *security_unavailable(const struct model *m, enum security_kind kind, char out[TEXT_MAX])

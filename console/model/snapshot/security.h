@@ -17,7 +17,7 @@ enum quota_entity { QUOTA_USER, QUOTA_CLIENT, QUOTA_IP, QUOTA_ENTITIES };
 
 struct security_entry {
     enum security_kind kind;
-    /* Identifies the entry in the syntax of security_syntax.h, as in "user alice SCRAM-SHA-512",
+    /* Identifies the entry in the syntax of security_names.h, as in "user alice SCRAM-SHA-512",
      * "acl allow User:alice Read topic:orders" or "quota user=alice producer_byte_rate". */
     const char *name;
     /* A credential's iteration count, a quota's limit, or SECURITY_ACL_VALUE. In a requested
@@ -55,8 +55,6 @@ struct security_list security_of_principal(struct security_list list, const char
 const char *security_next_principal(const struct model *m, const char *after);
 /* Returns the principal without its "User:" prefix. */
 const char *security_user_name(const char *principal);
-/* Replaces every pointer with one to a copy in `arena`. */
-void security_copy_entry(struct arena *arena, struct security_entry *e);
 
 /* Says why the entries of a kind cannot be listed. Returns `out`, or NULL if nothing has failed. */
 const char *security_unavailable(const struct model *m, enum security_kind kind,

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/wire/set_aside.h"
-#include "console/model/text/causes.h"
+#include "console/model/snapshot/model.h"
 
 /* An item as DescribeSetAside lists it. Unknown numbers are MODEL_NONE. */
 struct set_aside_entry {
@@ -50,26 +50,3 @@ struct set_aside_report {
 const struct set_aside_report *set_aside_report_of(const struct model_broker *b);
 /* Returns why the broker may have unlisted items, as a phrase that follows "broker N", or NULL. */
 const char *set_aside_report_gap(const struct model *m, const struct model_broker *b);
-
-/* The functions of the two health conditions; see health_conditions.h. */
-int64_t set_aside_count_unexplained(const struct model *m);
-int64_t set_aside_count_kept(const struct model *m);
-void set_aside_describe_cause(const struct model *m, struct model_cause *out);
-
-/* Selects the items that have one of the ids, if any are given, and meet every condition. */
-struct set_aside_filter {
-    const char **ids;
-    int id_count;
-    const char *topic; /* Or NULL. */
-    int32_t broker;    /* Or MODEL_NO_BROKER. */
-};
-
-/* Parses the words ID, topic=TOPIC and broker=BROKER into `arena`, or returns false and sets
- * `text`. */
-bool set_aside_filter_parse(struct set_aside_filter *f, const char *const words[], int count,
-                            struct arena *arena, struct err_text *text);
-bool set_aside_filter_matches(const struct set_aside_filter *f, const struct set_aside_entry *item);
-/* Returns the only selected item with this id, which `m` owns, or NULL with a message. */
-const struct set_aside_entry *set_aside_filter_find(const struct set_aside_filter *f,
-                                                    const struct model *m, const char *id,
-                                                    struct err_text *text);

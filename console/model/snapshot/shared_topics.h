@@ -8,10 +8,6 @@
 
 #include "console/model/snapshot/model.h"
 
-/* Returns the draft for the poll after the frozen snapshot `m`. Unlike model_copy(), it may share
- * partitions with `m`. Release it with model_unref(). */
-struct model *model_next_draft(const struct model *m);
-
 static inline bool model_topic_is_shared(const struct model_topic *t)
 {
     return t->partition_count > 0 && t->partitions->topic != t;

@@ -3,7 +3,6 @@
  * and failures come from DescribeStatistics. */
 #pragma once
 
-#include "console/model/text/causes.h"
 #include "console/model/snapshot/field_value.h"
 
 /* IsInternal is false for this topic, but the remote records of all topics depend on it. */
@@ -63,7 +62,3 @@ struct tiering_totals tiering_totals_of(const struct model_topic *t);
 /* These are true once a failure has lasted for some seconds. */
 bool tiering_partition_is_failing(const struct model_partition *p);
 bool tiering_broker_is_failing(const struct model_broker *b);
-/* Counts the failing partitions, except those whose leader fails as a whole. */
-int64_t tiering_count_failing_partitions(const struct model *m);
-void tiering_describe_brokers(const struct model *m, struct model_cause *cause);
-void tiering_describe_partitions(const struct model *m, struct model_cause *cause);

@@ -71,11 +71,6 @@ struct timeline {
 /* Snapshots on disk have this many of the newest events. */
 enum { TIMELINE_RECORDED_EVENTS = 128 };
 
-/* Returns a new timeline with copies of the events of `old`, which may be NULL, and of `added`. It
- * has no duplicates, and `class_limit` events of each enum history_class. A frequent `activity`
- * loses its oldest events first. The history sources of `m` give the clock offsets. */
-struct timeline *timeline_merge(const struct timeline *old, const struct model_event *added,
-                                int added_count, const struct model *m, int class_limit);
 /* These accept NULL. */
 struct timeline *timeline_ref(struct timeline *t);
 void timeline_unref(struct timeline *t);
@@ -94,10 +89,3 @@ const struct model_event *timeline_next(const struct model *m, struct timeline_c
 /* Returns NULL if the node is not known. */
 struct history_source *timeline_find_source(const struct model *m, int32_t node);
 int timeline_count_sources(const struct model *m, enum history_state state);
-/* These write a sentence, or "", and return `out`. They name the nodes in `state` that have a
- * problem; those whose history does not reach back to `from_ms`, or to the oldest event if that is
- * 0; and those with a wrong clock. */
-char *timeline_describe_sources(const struct model *m, enum history_state state,
-                                char out[TEXT_MAX]);
-char *timeline_describe_start(const struct model *m, int64_t from_ms, char out[TEXT_MAX]);
-char *timeline_describe_clocks(const struct model *m, char out[TEXT_MAX]);

@@ -107,3 +107,13 @@ struct field_value totals_topic_size(const struct model *m, const struct model_t
     }
     return total;
 }
+
+int64_t model_worst_lag(const struct model_partition *p)
+{
+    return value_unmarked(totals_follower_lag(p, 1));
+}
+
+int64_t model_group_lag(const struct model_group *g)
+{
+    return value_unmarked(totals_group_lag(g));
+}

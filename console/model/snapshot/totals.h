@@ -24,3 +24,10 @@ struct field_value totals_group_unread(const struct model_group *g);
 struct field_value totals_follower_lag(const struct model_partition *partitions, int count);
 /* Returns the size of all replicas, in bytes. */
 struct field_value totals_topic_size(const struct model *m, const struct model_topic *t);
+
+/* Returns the largest follower lag in a partition. It returns 0 only if every
+ * follower is known to be caught up. The result may be unavailable; check it with model_known(). */
+int64_t model_worst_lag(const struct model_partition *p);
+/* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
+ * to have no lag. The result may be unavailable; check it with model_known(). */
+int64_t model_group_lag(const struct model_group *g);

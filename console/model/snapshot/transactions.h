@@ -2,7 +2,8 @@
  * cluster/responses/transaction_scan.h collects them. All memory belongs to the snapshot. */
 #pragma once
 
-#include "console/model/text/causes.h"
+#include "console/base/text_format.h"
+#include "console/model/snapshot/model.h"
 
 /* The status of a transaction, or of its part in one partition, from best to worst. */
 enum transaction_status {
@@ -63,5 +64,3 @@ const char *transaction_status_name(enum transaction_status status);
 /* Appends a list such as "orders-0, orders-1 and 4 more" of the partitions with the worst status.
  */
 void transaction_list_partitions(const struct model_transaction *t, char out[TEXT_MAX]);
-/* Fills in `what` and `symptoms` for the snapshot's hanging transactions. */
-void transactions_describe_hanging(const struct model *m, struct model_cause *out);

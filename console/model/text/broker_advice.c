@@ -2,6 +2,8 @@
 
 #include "common/base/runbooks.h"
 #include "console/base/advice.h"
+#include "console/model/health/health.h"
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/healing.h"
 
 /* What can be done about the replicas of a broker that is down. */

@@ -6,13 +6,13 @@
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/voters.h"
 #include "console/model/text/broker_advice.h"
-#include "console/model/health/broker_pauses.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/health_conditions.h"
-#include "console/model/snapshot/links.h"
 #include "console/model/snapshot/security.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */

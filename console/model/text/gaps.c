@@ -9,6 +9,7 @@
 #include "console/model/snapshot/set_aside_report.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/model/snapshot/timeline.h"
+#include "console/model/text/timeline_text.h"
 
 struct search {
     const struct model *m;

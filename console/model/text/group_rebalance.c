@@ -1,19 +1,8 @@
-/* A KIP-848 member keeps its old epoch until it has revoked the partitions that it must give up.
- * Members at the new epoch that lack partitions wait for those revocations, so they delay the
- * rebalance only when no member has an old epoch. */
 #include "console/model/text/group_rebalance.h"
 
 #include "console/model/snapshot/group_type.h"
 
 enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
-
-bool group_waits_for(const struct model_group *g, const struct model_member *member)
-{
-    if (!member->reconciling || member->epoch != g->assigned_epoch) {
-        return member->reconciling;
-    }
-    return ARRAY_ALL(item, g->members, g->member_count, item->epoch == g->assigned_epoch);
-}
 
 const struct model_member *group_name_awaited(const struct model_group *g, char out[TEXT_MAX])
 {

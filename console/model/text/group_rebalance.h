@@ -4,9 +4,6 @@
 #include "console/model/snapshot/model.h"
 #include "console/base/text_format.h"
 
-/* Returns true if a KIP-848 rebalance cannot finish until this member acts. The result is always
- * false in a classic group, because DescribeGroups does not say which members have rejoined. */
-bool group_waits_for(const struct model_group *g, const struct model_member *member);
 /* Appends the first awaited member and the number of others. Returns that member, or NULL. */
 const struct model_member *group_name_awaited(const struct model_group *g, char out[TEXT_MAX]);
 /* Appends a sentence about the group's rebalance. Returns false if there is none. */

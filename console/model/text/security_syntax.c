@@ -6,9 +6,6 @@
 #include "console/base/config_value.h"
 #include "console/base/units.h"
 
-const struct quota_entity_info quota_entities[QUOTA_ENTITIES] = {
-    {"user", "user", "users"}, {"client", "client-id", "clients"}, {"ip", "ip", "ips"}};
-
 static const struct quota_info quotas[] = {
     {"producer_byte_rate", "produce", NULL, "bytes produced to each broker", false},
     {"consumer_byte_rate", "fetch", NULL, "bytes fetched from each broker", false},
@@ -20,20 +17,18 @@ static const struct quota_info quotas[] = {
 /* The operations of each resource type, and those that the --producer and --consumer options of
  * kafka-acls.sh grant on it. */
 static const struct resource_info {
-    const char *word;
     unsigned operations;
     unsigned producer;
     unsigned consumer;
 } resources[ACL_RESOURCE_TYPES] = {
-    [ACL_TOPIC] = {"topic", KAFKA_TOPIC_OPERATIONS, KAFKA_WRITE | KAFKA_DESCRIBE | KAFKA_CREATE,
+    [ACL_TOPIC] = {KAFKA_TOPIC_OPERATIONS, KAFKA_WRITE | KAFKA_DESCRIBE | KAFKA_CREATE,
                    KAFKA_READ | KAFKA_DESCRIBE},
-    [ACL_GROUP] = {"group", KAFKA_GROUP_OPERATIONS, 0, KAFKA_READ},
-    [ACL_CLUSTER] = {"cluster", KAFKA_CLUSTER_OPERATIONS, KAFKA_IDEMPOTENT_WRITE, 0},
-    [ACL_TRANSACTIONAL_ID] = {"transactional-id",
-                              KAFKA_WRITE | KAFKA_DESCRIBE | 1u << ACL_TWO_PHASE_COMMIT,
+    [ACL_GROUP] = {KAFKA_GROUP_OPERATIONS, 0, KAFKA_READ},
+    [ACL_CLUSTER] = {KAFKA_CLUSTER_OPERATIONS, KAFKA_IDEMPOTENT_WRITE, 0},
+    [ACL_TRANSACTIONAL_ID] = {KAFKA_WRITE | KAFKA_DESCRIBE | 1u << ACL_TWO_PHASE_COMMIT,
                               KAFKA_WRITE | KAFKA_DESCRIBE, 0},
-    [ACL_DELEGATION_TOKEN] = {"delegation-token", KAFKA_DESCRIBE, 0, 0},
-    [ACL_USER] = {"user-principal", 1u << ACL_CREATE_TOKENS | 1u << ACL_DESCRIBE_TOKENS, 0, 0},
+    [ACL_DELEGATION_TOKEN] = {KAFKA_DESCRIBE, 0, 0},
+    [ACL_USER] = {1u << ACL_CREATE_TOKENS | 1u << ACL_DESCRIBE_TOKENS, 0, 0},
 };
 
 const struct quota_info *quota_info_of(const char *name)
@@ -95,104 +90,6 @@ const char *policy_format(struct arena *arena, const char *rule, const char *val
     return convert_units(arena, rule, value, true);
 }
 
-/* Escapes spaces, control characters and the characters in `special`. */
-static const char *escape(struct arena *arena, const char *name, const char *special)
-{
-    char *word = arena_alloc(arena, 3 * strlen(name) + 1);
-    for (char *to = word; *name != '\0'; name++) {
-        if ((uint8_t)*name <= ' ' || strchr(special, *name) != NULL) {
-            to += snprintf(to, 4, "%%%02X", (uint8_t)*name);
-        } else {
-            *to++ = *name;
-        }
-    }
-    return word;
-}
-
-const char *security_escape(struct arena *arena, const char *name)
-{
-    /* Commands drop a leading "User:", so a name that really starts with it is disguised. */
-    return escape(arena, name, security_user_name(name) == name ? "%*'\"" : "%*'\":");
-}
-
-const char *security_unescape(struct arena *arena, const char *word)
-{
-    char *name = arena_alloc(arena, strlen(word) + 1);
-    for (char *to = name; *word != '\0'; to++) {
-        bool escaped = word[0] == '%' && isxdigit((uint8_t)word[1]) && isxdigit((uint8_t)word[2]);
-        long byte = escaped ? strtol((char[]){word[1], word[2], '\0'}, NULL, 16) : 0;
-        *to = (char)(byte != 0 ? byte : *word);
-        word += byte != 0 ? 3 : 1;
-    }
-    return name;
-}
-
-const char *security_resource_type_word(int type)
-{
-    return type >= ACL_TOPIC && type < ACL_RESOURCE_TYPES ? resources[type].word : "unknown";
-}
-
-const char *security_resource_word(struct arena *arena, const struct acl *acl)
-{
-    const char *type = security_resource_type_word(acl->resource_type);
-    const char *name = acl->resource_name;
-    if (acl->pattern_type == ACL_PREFIXED) {
-        return arena_printf(arena, "%s:%s*", type, security_escape(arena, name));
-    }
-    return acl->resource_type == ACL_CLUSTER && wire_str_is(ACL_CLUSTER_NAME, name)
-               ? type
-               : arena_printf(arena, "%s:%s", type,
-                              strcmp(name, "*") == 0 ? name : security_escape(arena, name));
-}
-
-static const char *quota_principal(struct arena *arena, const struct security_entry *e)
-{
-    const char *user = e->entity[QUOTA_USER];
-    return user == NULL
-               ? ""
-               : arena_printf(arena, SECURITY_USER_PREFIX "%s", security_unescape(arena, user));
-}
-
-void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
-                         const char *name)
-{
-    for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        if (strcmp(type, quota_entities[i].type) == 0) {
-            e->entity[i] = name == NULL ? "*" : security_escape(arena, name);
-        }
-    }
-}
-
-void security_name_entry(struct arena *arena, struct security_entry *e)
-{
-    if (e->kind == SECURITY_USER) {
-        e->name = arena_printf(arena, "user %s %s",
-                               security_escape(arena, security_user_name(e->principal)),
-                               sasl_mechanism_name(e->mechanism));
-    } else if (e->kind == SECURITY_ACL) {
-        bool any_host = strcmp(e->acl.host, "*") == 0;
-        e->principal = e->acl.principal;
-        e->name = arena_printf(
-            arena, "acl %s %s %s %s%s%s", e->acl.permission_type == ACL_ALLOW ? "allow" : "deny",
-            escape(arena, e->principal, "%"), acl_operation_name(e->acl.operation),
-            security_resource_word(arena, &e->acl),
-            any_host ? "" : " host=", any_host ? "" : security_escape(arena, e->acl.host));
-    } else if (e->kind == SECURITY_POLICY) {
-        e->principal = "";
-        e->name = arena_printf(arena, "policy %s* %s", e->prefix, e->quota);
-    } else {
-        e->principal = quota_principal(arena, e);
-        e->name = "quota";
-        for (int i = 0; i < QUOTA_ENTITIES; i++) {
-            if (e->entity[i] != NULL) {
-                e->name =
-                    arena_printf(arena, "%s %s=%s", e->name, quota_entities[i].word, e->entity[i]);
-            }
-        }
-        e->name = arena_printf(arena, "%s %s", e->name, e->quota);
-    }
-}
-
 static const char *delete_command_of(struct arena *arena, const char *name)
 {
     int noun = (int)strcspn(name, " ");
@@ -233,8 +130,8 @@ bool security_join(const char *const words[], int count, char line[SECURITY_LINE
     bool empty = false;
     for (int i = 0; i < count; i++) {
         empty = empty || words[i][0] == '\0';
-        joined =
-            arena_printf(&arena, "%s%s%s", joined, i == 0 ? "" : " ", escape(&arena, words[i], ""));
+        joined = arena_printf(&arena, "%s%s%s", joined, i == 0 ? "" : " ",
+                              security_escape_only(&arena, words[i], ""));
     }
     bool fits = snprintf(line, SECURITY_LINE_BYTES, "%s", joined) < SECURITY_LINE_BYTES;
     if (empty || !fits) {
@@ -334,7 +231,7 @@ static bool parse_resource(const struct parser *p, char *word, struct acl_argume
     word =
         strcasecmp(word, "cluster") == 0 ? arena_strdup(p->arena, "cluster:kafka-cluster") : word;
     for (int type = ACL_TOPIC; type < ACL_RESOURCE_TYPES; type++) {
-        char *name = value_of(word, resources[type].word, ':');
+        char *name = value_of(word, security_resource_type_word(type), ':');
         char *star = name == NULL ? NULL : strchr(name, '*');
         if (name == NULL || name[0] == '\0' || (star != NULL && star[1] != '\0')) {
             continue;
@@ -440,7 +337,7 @@ static bool expand_pattern(const struct parser *p, const struct acl_arguments *a
                 text_add(valid, ", %s", acl_operation_name(i));
             }
         }
-        return reject(p, info->word, valid);
+        return reject(p, security_resource_type_word(acl.resource_type), valid);
     }
     acl.principal = a->shared.principal;
     acl.permission_type = a->shared.permission_type;

@@ -1,20 +1,10 @@
-/* The syntax of the user, acl, quota and policy commands, and of the names of security entries.
- *
- * In any name, %XX stands for the byte with that hexadecimal value. This makes every name one word,
- * and distinguishes a literal asterisk from a prefix or a default. Results are allocated in
- * `arena`. */
+/* The syntax of the user, acl, quota and policy commands. Their words are escaped as in
+ * security_names.h. Results are allocated in `arena`. */
 #pragma once
 
-#include "console/model/snapshot/security.h"
+#include "console/model/snapshot/security_names.h"
 
 enum { SECURITY_LINE_BYTES = 1024 };
-
-struct quota_entity_info {
-    const char *word;     /* In commands. */
-    const char *type;     /* In requests (KIP-546). */
-    const char *cli_type; /* In kafka-configs.sh. */
-};
-extern const struct quota_entity_info quota_entities[QUOTA_ENTITIES];
 
 struct quota_info {
     const char *key;
@@ -33,17 +23,6 @@ void quota_format(const char *key, const char *value, char out[TEXT_MAX]);
 /* Gives the numbers in a rule's value their units, as in "1h..7d". `policy set` accepts that. */
 const char *policy_format(struct arena *arena, const char *rule, const char *value);
 
-const char *security_escape(struct arena *arena, const char *name);
-const char *security_unescape(struct arena *arena, const char *word);
-/* Returns the word for a resource type, which is also the option of kafka-acls.sh. */
-const char *security_resource_type_word(int type);
-/* Formats a resource pattern, as in "topic:orders", "group:billing-*" or "cluster". */
-const char *security_resource_word(struct arena *arena, const struct acl *acl);
-/* Sets the part of e->entity that has this type in requests. A NULL name is the default. */
-void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
-                         const char *name);
-/* Derives e->name from the fields of the entry's kind, and e->principal for an ACL or a quota. */
-void security_name_entry(struct arena *arena, struct security_entry *e);
 /* Reverses security_name_entry(), leaving the value NULL. Returns false for a malformed name. */
 bool security_parse_name(struct arena *arena, const char *name, struct security_entry *out);
 /* Returns the command that deletes exactly this entry. */

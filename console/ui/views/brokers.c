@@ -1,6 +1,8 @@
+#include "console/model/health/health.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/prediction/outage.h"
+#include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

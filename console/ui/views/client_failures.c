@@ -1,5 +1,5 @@
 /* The failures view: what clients have failed to do in the last ten minutes, by broker. */
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/term/column.h"
 #include "console/model/health/health_conditions.h"

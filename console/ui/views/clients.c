@@ -3,7 +3,7 @@
 #include "console/model/snapshot/clients.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/term/column.h"
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/ui/views/view.h"
 
 static int64_t rate_of(const struct row *row, enum client_measure measure)

@@ -3,6 +3,7 @@
 
 #include "console/base/time_format.h"
 #include "console/model/snapshot/timeline.h"
+#include "console/model/text/timeline_text.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -1,4 +1,5 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/text/meter.h"
 #include "console/term/column.h"

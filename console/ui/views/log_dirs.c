@@ -1,6 +1,7 @@
 /* The log-dirs view: size, free space, scrub progress, damage and state of each broker's log
  * directories. */
 
+#include "console/model/health/health.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/text/meter.h"

@@ -4,11 +4,13 @@
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 
+#include "console/model/health/voters.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/health/group_causes.h"
 #include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/totals.h"
+#include "console/model/text/causes.h"
 #include "console/term/column.h"
 #include "console/ui/views/overview_internal.h"
 

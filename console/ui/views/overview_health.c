@@ -3,6 +3,7 @@
 
 #include "console/model/health/group_causes.h"
 #include "console/model/snapshot/totals.h"
+#include "console/model/text/causes.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

@@ -4,6 +4,8 @@
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/timeline.h"
+#include "console/model/snapshot/totals.h"
+#include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

@@ -1,3 +1,5 @@
+#include "console/model/health/broker_slowness.h"
+#include "console/model/health/health.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/term/column.h"

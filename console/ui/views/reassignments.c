@@ -1,5 +1,6 @@
 /* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
 
+#include "console/model/health/condition_causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/text/meter.h"

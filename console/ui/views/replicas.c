@@ -3,6 +3,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/shared_topics.h"
+#include "console/model/snapshot/totals.h"
 #include "console/term/column.h"
 #include "console/term/panel.h"
 #include "console/ui/views/short_names.h"

@@ -1,8 +1,10 @@
+#include "console/model/health/health.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/tiering.h"
 #include "console/model/snapshot/totals.h"
+#include "console/model/text/summary_fields.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

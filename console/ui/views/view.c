@@ -2,6 +2,7 @@
 
 #include "console/actions/journal/change_history.h"
 #include "console/cluster/registry_api.h"
+#include "console/model/health/health.h"
 #include "console/model/snapshot/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {

@@ -1,6 +1,7 @@
 /* The what-if view: one row for each partition, group and transactional id that the loss of a rack
  * or of some nodes would affect. */
 #include "console/model/prediction/outage_report.h"
+#include "console/model/text/outage_text.h"
 #include "console/term/column.h"
 #include "console/ui/views/view.h"
 

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "tests/unit/console/action_fixture.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 
 void bulk_init(struct cluster_state *s, int count)
 {

@@ -5,6 +5,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/topology.h"
 

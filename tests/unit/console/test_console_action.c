@@ -11,6 +11,8 @@
 #include "common/wire/messages/elect_leaders.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/term/key_bindings.h"
 #include "tests/unit/console/action_fixture.h"
 

@@ -18,6 +18,8 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
 

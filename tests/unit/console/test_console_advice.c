@@ -9,6 +9,8 @@
 #include "console/actions/journal/journal_notices.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

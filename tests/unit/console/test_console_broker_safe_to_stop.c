@@ -5,6 +5,9 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
+#include "console/model/health/voters.h"
+#include "console/model/snapshot/draft.h"
 #include "console/term/screen.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -10,9 +10,12 @@
 #include "common/base/mem.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/client_tracker.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
+#include "console/model/snapshot/draft.h"
+#include "console/model/text/causes.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 

@@ -10,6 +10,7 @@
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/snapshot/draft.h"
 
 static void set_topic(struct model *m, uint64_t id, int64_t now_ms)
 {

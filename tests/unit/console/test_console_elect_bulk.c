@@ -11,6 +11,8 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

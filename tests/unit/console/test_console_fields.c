@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 #include "console/model/snapshot/registry.h"
+#include "console/model/text/summary_fields.h"
 #include "console/ui/views/view.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {
@@ -41,8 +42,8 @@ static const char *const unit_names[UNIT_SECTION + 1] = {
 
 /* The views whose JSON is not an array of their rows. */
 static const struct field_table *const other_tables[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = &model_fields,  [VIEW_QUORUM] = &quorum_fields,
-    [VIEW_HEALING] = &healing_fields, [VIEW_CONFIGS] = &setting_fields,
+    [VIEW_OVERVIEW] = &cluster_fields, [VIEW_QUORUM] = &quorum_fields,
+    [VIEW_HEALING] = &healing_fields,  [VIEW_CONFIGS] = &setting_fields,
     [VIEW_CLIENTS] = &client_fields,
 };
 

@@ -6,7 +6,9 @@
 #include <cmocka.h>
 
 #include "console/actions/journal/journal.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/connect.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/text/name_match.h"
 #include "console/term/screen.h"

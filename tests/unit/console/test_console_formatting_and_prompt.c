@@ -9,6 +9,8 @@
 
 #include "console/app/csv_output.h"
 #include "console/base/json_strings.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 #include "console/model/text/meter.h"

@@ -13,6 +13,8 @@
 #include "console/actions/kinds/controller_plan.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/text/broker_advice.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/healing.h"

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/prediction/outage.h"

@@ -6,6 +6,8 @@
 #include <cmocka.h>
 
 #include "console/app/command_table.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

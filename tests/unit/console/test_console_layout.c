@@ -5,6 +5,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/lag_history.h"
 #include "tests/unit/console/screen_fixture.h"
 

@@ -6,9 +6,11 @@
 
 #include "console/actions/journal/journal.h"
 #include "console/app/command_table.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/backup.h"
 #include "console/model/snapshot/connect.h"
 #include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/security.h"
 #include "console/model/snapshot/set_aside_report.h"

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

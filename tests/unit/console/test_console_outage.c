@@ -11,12 +11,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "console/model/derive.h"
 #include "console/model/snapshot/broker_status.h"
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 #include "console/model/snapshot/clients.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/fields.h"
 #include "console/model/snapshot/links.h"
 #include "console/model/prediction/outage_report.h"
+#include "console/model/text/causes.h"
+#include "console/model/text/outage_text.h"
 #include "console/restart/restart_command.h"
 
 enum { NOW_MS = 1000000 };

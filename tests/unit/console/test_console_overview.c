@@ -6,6 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/clients.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"

@@ -6,7 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/model/derive.h"
 #include "console/model/prediction/planning.h"
+#include "console/model/snapshot/draft.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 

@@ -9,7 +9,9 @@
 
 #include "console/app/command_table.h"
 #include "console/app/recording_playback.h"
+#include "console/model/derive.h"
 #include "console/model/recording/recording.h"
+#include "console/model/snapshot/draft.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 /* The test records 30 polls, 10 s apart, which is five minutes of history. */

@@ -14,11 +14,15 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/recording/codec.h"
 #include "console/model/snapshot/shared_topics.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/snapshot/field_value.h"
+#include "console/model/snapshot/totals.h"
 #include "tests/unit/console/fake_cluster.h"
 
 struct run {

@@ -7,6 +7,9 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_quorum.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/health/health.h"
+#include "console/model/health/voters.h"
+#include "console/model/snapshot/draft.h"
 
 /* Applies a DescribeQuorum response with three voters' last fetch times (-1 for never). */
 static void set_quorum(struct model *m, int32_t leader, const int64_t fetch_ms[3], int64_t now_ms)

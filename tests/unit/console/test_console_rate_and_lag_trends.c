@@ -7,8 +7,11 @@
 #include <cmocka.h>
 
 #include "console/model/change_events.h"
+#include "console/model/derive.h"
+#include "console/model/health/health.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/base/time_series.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/timeline.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

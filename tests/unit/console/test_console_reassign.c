@@ -12,6 +12,8 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

@@ -9,6 +9,7 @@
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/kinds/kinds.h"
+#include "console/model/snapshot/draft.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

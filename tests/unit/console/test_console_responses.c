@@ -21,6 +21,10 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/broker_status.h"
+#include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/totals.h"
 
 static int32_t replicas[] = {1, 2, 9};
 static int32_t isr[] = {1, 2};

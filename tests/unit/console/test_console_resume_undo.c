@@ -11,6 +11,8 @@
 #include "console/app/command_table.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/ui/commands.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

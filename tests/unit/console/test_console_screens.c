@@ -8,6 +8,8 @@
 #include <cmocka.h>
 
 #include "console/actions/journal/journal.h"
+#include "console/model/derive.h"
+#include "console/model/snapshot/draft.h"
 #include "console/term/screen.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/links.h"

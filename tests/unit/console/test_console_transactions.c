@@ -12,8 +12,10 @@
 #include "console/actions/engine/action.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/cluster/responses/transaction_scan.h"
+#include "console/model/derive.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
+#include "console/model/snapshot/draft.h"
 
 /* Producer 7 has a transaction with epoch 3 open in orders-0. */
 struct scenario {

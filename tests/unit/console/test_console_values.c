@@ -9,8 +9,10 @@
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
+#include "console/model/derive.h"
 #include "console/model/snapshot/clients.h"
 #include "console/model/recording/codec.h"
+#include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/totals.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

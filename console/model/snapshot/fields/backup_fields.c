@@ -6,19 +6,6 @@
 #include "console/model/snapshot/fields/rows.h"
 #include "console/base/time_format.h"
 
-static struct field_value list_findings(const struct model_topic *t, struct arena *arena)
-{
-    struct model_cause findings[BACKUP_MAX_FINDINGS];
-    struct field_value list = {0};
-    int count = backup_health_describe(t, findings);
-    FOR_EACH(c, findings, count) {
-        value_append(arena, &list)->text =
-            arena_printf(arena, "%s%s%s%s%s", c->what, c->symptoms[0] != '\0' ? ": " : "",
-                         c->symptoms, c->remedy[0] != '\0' ? "; " : "", c->remedy);
-    }
-    return list;
-}
-
 /* clang-format off */
 #define OWNER struct partition_backup_health
 static struct field_table backup_health_fields = TABLE(
@@ -72,34 +59,6 @@ struct field_table restore_fields = TABLE(
     {12, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the restore or the take-over fails")},
     {13, LIST(notes, note_count), .of = &note_fields,
         JSON("differences", LIST, "Up to 100 omissions, aborted transactions and changed offsets")},
-);
-#undef OWNER
-
-#define OWNER struct model_topic
-GETTER(get_backup_state, backup_state_of(m, it))
-GETTER(get_backup_exposure, backup_totals_of(it).exposure_ms)
-GETTER(get_backup_target, backup_totals_of(it).target_ms)
-GETTER(get_backup_error, backup_error_of(m, it))
-GETTER(get_backup_check_age, backup_health_check_age_ms(m, it))
-GETTER(get_backup_unknown, backup_health_of(it).unknown_objects)
-GETTER(get_backup_findings, list_findings(it, at->arena))
-GETTER(get_backup_restore, value_object(backup_find_restore(m, it->name)))
-struct field_table backup_fields = TABLE(
-    {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The topic")},
-    {DERIVED(get_backup_state), OUTPUT("state", TEXT, "state",
-        "`ok`, `no backup`, `unchecked`, `damaged`, `records lost`, `target missed`, `failing`, "
-        "`restoring`, `borrowing`, `taking over`")},
-    {DERIVED(get_backup_exposure), OUTPUT("exposure_ms", DURATION, "exposure",
-        "The age of the oldest record that a restore would lack, or 0")},
-    {DERIVED(get_backup_target), OUTPUT("target_ms", DURATION, "target", "The limit for that age")},
-    {DERIVED(get_backup_error), JSON("error", TEXT, "Why the backup fails")},
-    {DERIVED(get_backup_check_age), OUTPUT("check_age_ms", DURATION, "checked",
-        "The age of the last complete check of the store; the highest of all partitions")},
-    {DERIVED(get_backup_unknown),
-        JSON("unknown_objects", COUNT, "Objects that neither the log nor its history names")},
-    {DERIVED(get_backup_findings), JSON("findings", VALUES, "What the checks found, and remedies")},
-    {DERIVED(get_backup_restore), .of = &restore_fields,
-        JSON("restore", OBJECT, "`null` unless the topic was restored")},
 );
 #undef OWNER
 

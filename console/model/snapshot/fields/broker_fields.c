@@ -1,68 +1,10 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
 
-#include "console/model/health/broker_pauses.h"
-#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/snapshot/fields/rows.h"
-#include "console/model/snapshot/freshness.h"
-#include "console/model/prediction/outage.h"
-#include "console/model/snapshot/client_failures.h"
 #include "console/model/snapshot/set_aside_report.h"
 
-struct latency {
-    int64_t mean_us;
-    int64_t p99_us;
-};
-
-/* Returns the status, or one with unknown values if the broker's last report is out of date. */
-static const struct broker_status *current_status(const struct field_source *at)
-{
-    const struct model_broker *b = at->item;
-    return model_broker_responds(at->model, b->id) ? broker_status_of(b)
-                                                   : fields_initial(&broker_status_fields);
-}
-
-static struct field_value traffic_of(const struct field_source *at, enum broker_traffic kind)
-{
-    const struct broker_status *s = current_status(at);
-    return (struct field_value){s->bytes_per_s[kind],
-                                .is_estimate = s->read_ms == 0 && s->bytes_per_s[kind] > 0};
-}
-
-static struct field_value latency_of(const struct field_source *at, int kind)
-{
-    const struct broker_status *s = current_status(at);
-    struct latency latency = {s->mean_us[kind], s->p99_us[kind]};
-    return value_object(arena_dup(at->arena, &latency, sizeof latency));
-}
-
-static struct field_value sum_sizes(const struct model_broker *b)
-{
-    struct field_value size = value_number(b->size_bytes);
-    for (int i = 0; i < b->dir_count; i++) {
-        size.is_lower_bound |= b->dirs[i].error != NULL;
-    }
-    return size;
-}
-
-static int64_t is_safe(struct outage_verdict verdict)
-{
-    return verdict.safety == OUTAGE_UNKNOWN ? MODEL_UNKNOWN : verdict.safety == OUTAGE_SAFE;
-}
-
-static struct field_value split_names(struct arena *arena, const char *list)
-{
-    struct field_value names = value_number(list == NULL ? MODEL_UNKNOWN : 0);
-    for (const char *at = list; at != NULL && *at != '\0'; at += strspn(at, ", ")) {
-        int size = (int)strcspn(at, ",");
-        value_append(arena, &names)->text = arena_printf(arena, "%.*s", size, at);
-        at += size;
-    }
-    return names;
-}
-
-static struct field_table counter_fields = OPAQUE(struct broker_counters);
 static struct field_table impact_fields = OPAQUE(struct model_impact);
 
 /* clang-format off */
@@ -274,147 +216,21 @@ static struct field_table set_aside_report_fields = TABLE(
 );
 #undef OWNER
 
-static struct field_table pause_fields = OPAQUE(struct broker_pauses);
-
-#define OWNER struct slowness
-static struct field_table slowness_fields = TABLE(
-    {1, AT(is_reported), FIELD_FLAG},
-    {2, AT(worst_ms), FIELD_BOUNDED, .max = INT32_MAX},
-    {0, AT(worst_at_ms), FIELD_TIME},
-    {0, AT(level_ms), FIELD_NUMBER},
-    {0, AT(measured_ms), FIELD_TIME},
-);
-#undef OWNER
-
-#define OWNER struct broker_status
-struct field_table broker_status_fields = TABLE(
-    {1, AT(response_us), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {2, AT(waiting_ms), FIELD_QUANTITY},
-    {3, AT(read_ms), FIELD_TIME},
-    {4, AT(version), FIELD_TEXT, PUBLIC},
-    {5, AT(started_ms), FIELD_TIME},
-    {6, AT(restart_settings), FIELD_TEXT, PUBLIC},
-    {7, AT(restart_count), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {8, AT(window_ms), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {9, ARRAY(bytes_per_s), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {10, ARRAY(mean_us), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {11, ARRAY(p99_us), FIELD_QUANTITY, MODEL_UNKNOWN},
-    {12, AT(full_dir), FIELD_TEXT, HASHED("dir")},
-    {13, ARRAY(slowness), FIELD_STRUCT, .of = &slowness_fields},
-    {14, AT(slow_dir), FIELD_TEXT, HASHED("dir")},
-    {15, AT(slow_topic), FIELD_TEXT, TOPIC},
-    {16, AT(slow_partition), FIELD_NUMBER},
-    {17, AT(hung_dir), FIELD_TEXT, HASHED("dir")},
-    {18, AT(remote_storage_failure), FIELD_STRUCT, .of = &failure_fields},
-    {19, AT(tiering_skip), FIELD_BOUNDED, .max = TIERING_SKIP_ALWAYS},
-    {20, AT(paused_ms), FIELD_BOUNDED, .max = PAUSE_WINDOW_MS},
-    {21, AT(foreign_owner), FIELD_TEXT},
-    {0, AT(history_sequence), FIELD_NUMBER},
-    {50, AT(loss_count), FIELD_BOUNDED, .max = INT32_MAX},
-    {51, AT(loss_ms), FIELD_TIME},
-    {52, AT(loss_text), FIELD_TEXT},
-    {22, ARRAY(doubted_clocks), FIELD_NUMBER},
-    {23, AT(doubted_clock_count), FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS},
-    {24, AT(sees_other_history), FIELD_FLAG},
-    {25, AT(description_error), FIELD_TEXT},
-    {40, AT(contact), FIELD_BOUNDED, .max = CONTACT_WHILE_FENCED},
-    {41, AT(connect_error), FIELD_TEXT},
-    {42, AT(metadata_lag_ms), FIELD_QUANTITY},
-    {0, AT(pauses), FIELD_OPTIONAL, .of = &pause_fields},
-    {33, LIST(client_failures, client_failure_count), .of = &client_failure_fields,
-        .max = BROKER_MAX_CLIENT_FAILURES},
-    {34, AT(reports_client_failures), FIELD_FLAG},
-    {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
-    {0, AT(behind_ms), FIELD_TIME},
-    {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},
-);
-#undef OWNER
-
-#define OWNER struct latency
-static struct field_table latency_fields = TABLE(
-    {MEMBER(mean_us), JSON("mean_us", MICROSECONDS, "The mean")},
-    {MEMBER(p99_us),
-        JSON("p99_us", MICROSECONDS, "The 99th percentile, as the bound of a histogram bucket")},
-);
-#undef OWNER
-
+/* The output of a broker includes a prediction, so text/summary_fields.c has it. */
 #define OWNER struct model_broker
-GETTER(get_port, it->host != NULL ? it->port : MODEL_UNKNOWN)
-GETTER(get_state, model_broker_state(it))
-GETTER(get_safe_to_restart, is_safe(outage_judge_broker(m, it)))
-GETTER(get_restart_reason, arena_strdup(at->arena, outage_judge_broker(m, it).why))
-GETTER(get_stop_under_min_isr, it->stop.unknown == 0 ? it->stop.unwritable : MODEL_UNKNOWN)
-GETTER(get_stop_no_quorum,
-       m->parts[MODEL_QUORUM].state == MODEL_READ ? it->stop.loses_quorum : MODEL_UNKNOWN)
-GETTER(get_size, value_read_at(sum_sizes(it), m, it->dirs_read_ms))
-GETTER(get_version, broker_status_of(it)->version)
-GETTER(get_uptime, model_age_ms(m, current_status(at)->started_ms))
-GETTER(get_restart_settings, split_names(at->arena, current_status(at)->restart_settings))
-GETTER(get_restart_count, current_status(at)->restart_count)
-GETTER(get_response_us, model_broker_responds(m, it->id) ? broker_response_us(it) : MODEL_UNKNOWN)
-GETTER(get_bytes_in, traffic_of(at, TRAFFIC_IN))
-GETTER(get_bytes_out, traffic_of(at, TRAFFIC_OUT))
-GETTER(get_replication_bytes_in, traffic_of(at, TRAFFIC_REPLICATION_IN))
-GETTER(get_replication_bytes_out, traffic_of(at, TRAFFIC_REPLICATION_OUT))
-GETTER(get_produce_latency, latency_of(at, LATENCY_PRODUCE))
-GETTER(get_request_latency, latency_of(at, LATENCY_REQUEST))
-GETTER(get_fsync_latency, latency_of(at, LATENCY_FSYNC))
-GETTER(get_event_loop_latency, latency_of(at, LATENCY_LOOP))
-struct field_table broker_fields = TABLE(
-    {1, AT(id), FIELD_NUMBER, OUTPUT("broker", ID, "broker", "Broker id")},
-    {2, AT(host), FIELD_TEXT, HASHED("host"), JSON("host", TEXT, "The broker's host")},
-    {3, AT(port), FIELD_NUMBER, .get = get_port, JSON("port", ID, "Its port")},
-    {4, AT(rack), FIELD_TEXT, HASHED("rack"), OUTPUT("rack", TEXT_OR_NONE, "rack", "Its rack")},
-    {DERIVED(get_state), OUTPUT("state", TEXT, "state",
-        "`up`, `slow`, `fenced`, `missing`, or `no answer` (listed by the cluster, but not "
-        "responding to the console)")},
-    {0, AT(leaders), FIELD_NUMBER, OUTPUT("leaders", COUNT, "leaders", "Partitions that it leads")},
-    {0, AT(replicas), FIELD_NUMBER,
-        OUTPUT("replicas", COUNT, "replicas", "Partitions that it hosts")},
-    {0, AT(out_of_sync), FIELD_NUMBER, OUTPUT("out_of_sync", COUNT, "out of sync",
-        "Replicas outside the ISR, excluding those that a reassignment is adding")},
+struct field_table model_broker_fields = TABLE(
+    {1, AT(id), FIELD_NUMBER},
+    {2, AT(host), FIELD_TEXT, HASHED("host")},
+    {3, AT(port), FIELD_NUMBER},
+    {4, AT(rack), FIELD_TEXT, HASHED("rack")},
+    {0, AT(leaders), FIELD_NUMBER},
+    {0, AT(replicas), FIELD_NUMBER},
+    {0, AT(out_of_sync), FIELD_NUMBER},
     {0, AT(is_drained), FIELD_FLAG},
-    {0, AT(idle), FIELD_FLAG, JSON("idle", FLAG,
-        "True if the broker is up, but has no replicas or leads no replicated partition")},
-    {DERIVED(get_safe_to_restart),
-        JSON("safe_to_restart", FLAG, "Whether the broker can stop now")},
-    {DERIVED(get_restart_reason), JSON("restart_reason", TEXT, "Why it can or cannot")},
-    {MEMBER(stop.offline),
-        JSON("stop_offline", COUNT, "Partitions that would go offline if the broker stopped now")},
-    {DERIVED(get_stop_under_min_isr), JSON("stop_under_min_isr", COUNT,
-        "Further partitions that would reject `acks=all` writes")},
-    {DERIVED(get_stop_no_quorum),
-        JSON("stop_no_quorum", FLAG, "True if the metadata quorum would lose its majority")},
-    {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_size,
-        OUTPUT("size_bytes", BYTES, "size", "Total size of the broker's logs")},
-    {10, AT(total_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
-        JSON("disk_total_bytes", BYTES, "Disk capacity")},
-    {11, AT(usable_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
-        OUTPUT("disk_usable_bytes", BYTES, "disk free", "Free space")},
-    {DERIVED(get_version),
-        OUTPUT("version", TEXT, "version", "As `barnabasd --version` prints it")},
-    {DERIVED(get_uptime), OUTPUT("uptime_ms", DURATION, "uptime", "The time since the start")},
-    {DERIVED(get_restart_settings),
-        JSON("restart_settings", VALUES, "The settings that take effect at the next restart")},
-    {DERIVED(get_restart_count), COLUMN("restart_count", COUNT, "pending")},
-    {DERIVED(get_response_us), OUTPUT("response_us", MICROSECONDS, "response",
-        "The round trip of an ApiVersions request, or the age of an overdue request")},
-    {DERIVED(get_bytes_in), OUTPUT("bytes_in_per_second", BYTE_RATE, "bytes in",
-        "Traffic from producers, which is an estimate on Apache Kafka")},
-    {DERIVED(get_bytes_out),
-        OUTPUT("bytes_out_per_second", BYTE_RATE, "bytes out", "Traffic to consumers")},
-    {DERIVED(get_replication_bytes_in),
-        JSON("replication_bytes_in_per_second", BYTE_RATE, "Traffic from leaders")},
-    {DERIVED(get_replication_bytes_out),
-        JSON("replication_bytes_out_per_second", BYTE_RATE, "Traffic to followers")},
-    {DERIVED(get_produce_latency), .of = &latency_fields,
-        JSON("produce_latency", OBJECT, "The latency of Produce requests")},
-    {DERIVED(get_request_latency), .of = &latency_fields,
-        JSON("request_latency", OBJECT, "The latency of requests that wait for nothing")},
-    {DERIVED(get_fsync_latency), .of = &latency_fields,
-        JSON("fsync_latency", OBJECT, "The latency of fsync")},
-    {DERIVED(get_event_loop_latency), .of = &latency_fields,
-        JSON("event_loop_latency", OBJECT, "The latency of the event loop")},
+    {0, AT(idle), FIELD_FLAG},
+    {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
+    {10, AT(total_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
+    {11, AT(usable_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {5, AT(alive), FIELD_FLAG},
     {6, AT(fenced), FIELD_FLAG},
     {0, AT(confirmed_ms), FIELD_LOCAL},

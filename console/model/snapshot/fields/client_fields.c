@@ -1,6 +1,5 @@
 /* The fields of clients. See rows.h for the notation. */
 #include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/client_failures.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/fields/rows.h"
 

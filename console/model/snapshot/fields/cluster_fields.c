@@ -1,12 +1,7 @@
-/* The fields of the snapshot itself, and of its settings, quorum, health and events. See rows.h for
+/* The fields of the snapshot itself, and of its features, quorum, links and events. See rows.h for
  * the notation. */
-#include "console/base/advice.h"
-#include "console/model/health/health_conditions.h"
 #include "console/model/snapshot/fields/rows.h"
-#include "console/model/snapshot/freshness.h"
-#include "console/model/health/group_causes.h"
 #include "console/model/snapshot/links.h"
-#include "console/model/snapshot/throughput.h"
 #include "console/model/snapshot/timeline.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
@@ -22,75 +17,7 @@ static struct field_value list_nodes(const struct field_source *at, bool voters)
     return value_list(nodes, count);
 }
 
-static struct field_value list_causes(const struct field_source *at)
-{
-    struct model_cause *causes = arena_array(at->arena, MODEL_MAX_CAUSES, sizeof *causes);
-    return value_list(causes, model_causes(at->model, causes));
-}
-
-static struct field_value list_commands(const struct field_source *at)
-{
-    const struct model_cause *cause = at->item;
-    struct field_value commands = {0};
-    size_t size;
-    for (const char *c = cause->remedy; (c = advice_find_command(c, &size)) != NULL; c += size) {
-        value_append(at->arena, &commands)->text = arena_printf(at->arena, "%.*s", (int)size, c);
-    }
-    return commands;
-}
-
-static struct field_value list_reasons(const struct field_source *at)
-{
-    struct model_reason *reasons = arena_array(at->arena, MODEL_MAX_REASONS, sizeof *reasons);
-    return value_list(reasons, model_reasons(at->model, reasons));
-}
-
-static struct field_value list_rates(const struct field_source *at)
-{
-    struct field_value rates = {0};
-    for (int i = 0; i < at->model->spark_count; i++) {
-        value_append(at->arena, &rates)->number = at->model->spark[i];
-    }
-    return rates;
-}
-
 /* clang-format off */
-#define OWNER struct model_setting /* Its parent is a model_settings. */
-GETTER(get_setting_topic, PARENT(model_settings)->topic)
-GETTER(get_setting_broker, PARENT(model_settings)->broker)
-GETTER(get_setting_group, PARENT(model_settings)->group)
-struct field_table setting_fields = TABLE(
-    {DERIVED(get_setting_topic),
-        JSON("topic", TEXT, "The topic. Of this field and the next two, two are `null`")},
-    {DERIVED(get_setting_broker), JSON("broker", BROKER, "The broker")},
-    {DERIVED(get_setting_group), JSON("group", TEXT, "The group")},
-    {0, AT(name), FIELD_TEXT, OUTPUT("name", TEXT, "setting", "The setting")},
-    {0, AT(value), FIELD_TEXT, JSON("value", TEXT, "`null` if unset or sensitive")},
-    {0, AT(fallback), FIELD_TEXT,
-        JSON("fallback", TEXT, "The value that would apply without this override")},
-    {0, AT(source), FIELD_TEXT, OUTPUT("source", TEXT, "source",
-        "`topic`, `group`, `logging`, `broker` (dynamic, per broker), `cluster` (dynamic, "
-        "cluster-wide), `file` or `default`")},
-    {0, AT(sensitive), FIELD_FLAG, JSON("sensitive", FLAG, "The flag from DescribeConfigs")},
-    {0, AT(read_only), FIELD_FLAG, JSON("read_only", FLAG, "The flag from DescribeConfigs")},
-    {0, AT(cluster_value), FIELD_TEXT},
-    {0, AT(set), FIELD_FLAG},
-);
-#undef OWNER
-
-#define OWNER struct model_settings
-struct field_table setting_list_fields = TABLE(
-    {0, AT(topic), FIELD_TEXT},
-    {0, AT(group), FIELD_TEXT},
-    {0, AT(loggers), FIELD_FLAG},
-    {0, AT(subscription), FIELD_FLAG},
-    {0, AT(broker), FIELD_NUMBER},
-    {0, AT(error), FIELD_TEXT},
-    {0, AT(read_ms), FIELD_TIME},
-    {0, LIST(settings, count), .of = &setting_fields},
-);
-#undef OWNER
-
 #define OWNER struct model_feature
 struct field_table feature_fields = TABLE(
     {0, AT(name), FIELD_NAME, OUTPUT("name", TEXT, "feature", "The feature")},
@@ -192,42 +119,6 @@ struct field_table event_fields = TABLE(
 );
 #undef OWNER
 
-#define OWNER struct model_cause
-GETTER(get_cause_key, health_condition_of(it->reason)->key)
-GETTER(get_cause_severity, model_severity_name(it->severity))
-GETTER(get_cause_description, it->what)
-GETTER(get_cause_symptoms, it->symptoms)
-GETTER(get_cause_remedy, it->remedy)
-static struct field_table cause_fields = TABLE(
-    {DERIVED(get_cause_key), JSON("key", TEXT, "The key of the underlying condition")},
-    {DERIVED(get_cause_severity), JSON("severity", TEXT, "That of the worst finding")},
-    {DERIVED(get_cause_description), JSON("description", TEXT, "The cause")},
-    {DERIVED(get_cause_symptoms), JSON("symptoms", TEXT, "Its effects")},
-    {DERIVED(get_cause_remedy), JSON("remedy", TEXT, "A suggested action")},
-    {DERIVED(list_commands), JSON("commands", VALUES,
-        "The shell commands in `remedy`, without connection options. It says when each applies")},
-    {MEMBER(group), JSON("group", TEXT, "The affected group, if any")},
-);
-#undef OWNER
-
-#define OWNER struct model_reason
-GETTER(get_reason_key, health_condition_of(it->id)->key)
-GETTER(get_reason_severity, model_severity_name(it->severity))
-GETTER(get_reason_count, it->count != 0 ? it->count : MODEL_NONE)
-static struct field_table reason_fields = TABLE(
-    {DERIVED(get_reason_key), JSON("key", TEXT,
-        "The stable key of the [condition](../../broker/docs/monitoring.md#health-conditions)")},
-    {DERIVED(get_reason_severity), JSON("severity", TEXT,
-        "`critical`, `warning`, `notice` (informational) or `unknown` (the data could not be "
-        "read)")},
-    {DERIVED(get_reason_count), JSON("count", COUNT, "Number of affected objects, if applicable")},
-    {MEMBER(what), JSON("description", TEXT, "The problem")},
-    {MEMBER(since_ms), JSON("since_ms", TIME_OR_0, "When a running console first saw it")},
-    {MEMBER(cause), JSON("cause", TEXT, "Its likely cause")},
-    {MEMBER(advice), JSON("advice", TEXT, "A suggested action")},
-);
-#undef OWNER
-
 #define OWNER struct health_report
 static struct field_table report_fields = TABLE(
     {1, AT(node), FIELD_NUMBER},
@@ -275,62 +166,17 @@ struct field_table link_report_fields = TABLE(
 );
 #undef OWNER
 
+/* The output of a cluster includes its health, so text/summary_fields.c has it. */
 #define OWNER struct model
-GETTER(get_verdict, model_health_name(model_evaluate_health(m)))
-GETTER(get_brokers, model_count(m).brokers)
-GETTER(get_brokers_missing, model_count(m).brokers_missing)
-GETTER(get_topics, model_count(m).topics)
-GETTER(get_partitions, model_count(m).partitions)
-GETTER(get_offline_partitions, model_count(m).offline)
-GETTER(get_under_min_isr_partitions, model_count(m).under_min_isr)
-GETTER(get_under_replicated_partitions, model_count(m).under_replicated)
-GETTER(get_non_preferred_leader_partitions, model_count(m).not_preferred)
-GETTER(get_groups, value_sum(model_count(m).groups, m->parts[MODEL_GROUPS].state == MODEL_READ))
-GETTER(get_rate, model_broker_throughput(m, MODEL_NO_BROKER).rate_milli)
-GETTER(get_bytes, model_broker_throughput(m, MODEL_NO_BROKER).bytes_in)
-GETTER(get_oldest_lag_age, model_oldest_lag_age_ms(m))
-GETTER(get_complete, model_freshness_of(m, MODEL_OVERVIEW_PARTS).complete)
 struct field_table model_fields = TABLE(
-    {1, AT(cluster_id), FIELD_TEXT, PUBLIC, JSON("cluster_id", TEXT, "The cluster id")},
-    {DERIVED(get_verdict), JSON("verdict", TEXT,
-        "`ok`; `warning`, such as a replica out of the ISR, a missing broker or an unresponsive "
-        "voter; `critical`, such as a partition offline or under min ISR, no quorum leader or no "
-        "responding broker; or `unknown`")},
-    {DERIVED(list_causes), .of = &cause_fields,
-        JSON("causes", LIST, "The findings grouped by cause, as on screen")},
-    {DERIVED(list_reasons), .of = &reason_fields,
-        JSON("reasons", LIST, "The findings behind the verdict, most severe first")},
-    {MEMBER(quorum.leader), JSON("quorum_leader", BROKER, "The metadata quorum's leader")},
-    {DERIVED(get_brokers), JSON("brokers", COUNT, "Number of unfenced brokers")},
-    {DERIVED(get_brokers_missing), JSON("brokers_missing", COUNT,
-        "Number of brokers that are fenced, or have replicas but are not listed by the cluster")},
-    {DERIVED(get_topics), JSON("topics", COUNT, "Number of topics")},
-    {DERIVED(get_partitions), JSON("partitions", COUNT, "Number of partitions")},
-    {DERIVED(get_offline_partitions),
-        JSON("offline_partitions", COUNT, "Partitions without a leader")},
-    {DERIVED(get_under_min_isr_partitions), JSON("under_min_isr_partitions", COUNT,
-        "Partitions that are offline, or whose ISR is smaller than min(`min.insync.replicas`, "
-        "replica count)")},
-    {DERIVED(get_under_replicated_partitions),
-        JSON("under_replicated_partitions", COUNT, "Partitions with a replica outside the ISR")},
-    {DERIVED(get_non_preferred_leader_partitions), JSON("non_preferred_leader_partitions", COUNT,
-        "Partitions whose leader is not the first replica")},
-    {DERIVED(get_groups), JSON("groups", COUNT, "Number of groups")},
-    {10, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_rate,
-        JSON("rate_milli", RECORD_RATE, "Produce rate of the whole cluster")},
-    {DERIVED(get_bytes), JSON("bytes_per_second", BYTE_RATE,
-        "The same in bytes, which on Apache Kafka are estimated from log sizes")},
-    {12, ARRAY(spark), FIELD_NUMBER, .get = list_rates, JSON("rate_history_milli", VALUES,
-        "The points of the overview's graph of `rate_milli`, oldest first")},
-    {DERIVED(get_oldest_lag_age), JSON("oldest_lag_age_ms", DURATION,
-        "Age of the oldest follower or group lag; `null` until all have been read")},
-    {DERIVED(get_complete),
-        JSON("complete", FLAG, "False if some data could not be read or may be out of date")},
+    {1, AT(cluster_id), FIELD_TEXT, PUBLIC},
+    {10, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN},
+    {12, ARRAY(spark), FIELD_NUMBER},
     /* The codec records this field and the next itself. */
-    {0, AT(taken_ms), FIELD_TIME, JSON("taken_ms", TIME_OR_0, "Time of the latest response")},
+    {0, AT(taken_ms), FIELD_TIME},
     {0, ARRAY(since_ms), FIELD_TIME},
     {2, ARRAY(parts), FIELD_STRUCT, .of = &part_fields},
-    {3, LIST(brokers, broker_count), .of = &broker_fields},
+    {3, LIST(brokers, broker_count), .of = &model_broker_fields},
     {4, LIST(topics, topic_count), .of = &topic_fields},
     {5, LIST(groups, group_count), .of = &group_fields},
     {6, AT(quorum), FIELD_STRUCT, .of = &quorum_fields},

@@ -1,9 +1,8 @@
 /* The fields of groups, with their members, offsets and topologies. See rows.h for the notation. */
+#include "console/model/snapshot/commit_history.h"
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/snapshot/group_obstacle.h"
-#include "console/model/health/group_progress.h"
-#include "console/model/text/group_rebalance.h"
 #include "console/model/snapshot/group_type.h"
 #include "console/model/snapshot/lag_history.h"
 #include "console/model/snapshot/topology.h"
@@ -170,16 +169,6 @@ static struct field_table obstacle_fields = TABLE(
     {4, AT(partitions), FIELD_BOUNDED, .max = INT32_MAX},
     {5, AT(required), FIELD_BOUNDED, .max = INT32_MAX},
     {0, AT(since_ms), FIELD_TIME},
-);
-#undef OWNER
-
-#define OWNER struct model_backlog
-struct field_table backlog_fields = TABLE(
-    {1, AT(next_offset), FIELD_NUMBER, MODEL_UNKNOWN},
-    {2, AT(record_ms), FIELD_NUMBER, MODEL_UNKNOWN},
-    {3, AT(producer_id), FIELD_NUMBER, MODEL_UNKNOWN},
-    {4, AT(transactional_id), FIELD_TEXT, HASHED("txn")},
-    {5, AT(hanging), FIELD_FLAG},
 );
 #undef OWNER
 

@@ -1,4 +1,5 @@
-/* The notation of the field tables, for the files in this folder only. OWNER is the table's struct.
+/* The notation of the field tables, for the files that define them only. OWNER is the table's
+ * struct.
  *
  * A row starts with the source of its value:
  *   tag, AT(member), kind, initial   A stored member. Every member has exactly one such row.

@@ -3,7 +3,7 @@
 #include "console/model/snapshot/fields/rows.h"
 #include "console/model/snapshot/policy_usage.h"
 #include "console/model/snapshot/security.h"
-#include "console/model/text/security_syntax.h"
+#include "console/model/snapshot/security_names.h"
 
 static struct field_value list_entities(const struct field_source *at)
 {

@@ -49,15 +49,6 @@ static struct field_value list_overrides(struct arena *arena, const struct model
 }
 
 /* clang-format off */
-#define OWNER struct model_replica_progress
-struct field_table progress_fields = TABLE(
-    {1, AT(lag_ms), FIELD_NUMBER, MODEL_UNKNOWN},
-    {2, AT(caught_up_ms), FIELD_TIME},
-    {3, AT(lag_trend), FIELD_BOUNDED, .max = MODEL_SHRINKING},
-    {4, AT(size_ms), FIELD_TIME},
-    {5, AT(size_rate), FIELD_NUMBER, MODEL_UNKNOWN},
-);
-#undef OWNER
 
 #define OWNER struct model_replica /* Its parent is a model_partition. */
 GETTER(get_replica_end,
@@ -98,31 +89,6 @@ struct field_table replica_fields = TABLE(
     {11, AT(sampled_ms), FIELD_SAMPLE_TIME},
     {13, AT(progress), FIELD_OPTIONAL, .of = &progress_fields},
     {0, AT(reported), FIELD_FLAG},
-);
-#undef OWNER
-
-#define OWNER struct tiering_failure
-struct field_table failure_fields = TABLE(
-    {1, AT(since_ms), FIELD_TIME},
-    {2, AT(message), FIELD_TEXT},
-);
-#undef OWNER
-
-#define OWNER struct partition_tiering
-struct field_table tiering_fields = TABLE(
-    {1, AT(local_start_offset), FIELD_NUMBER, MODEL_UNKNOWN,
-        JSON("local_log_start_offset", COUNT, "The first offset on the leader's disk")},
-    {2, AT(remote_end_offset), FIELD_NUMBER, MODEL_UNKNOWN,
-        JSON("remote_end_offset", COUNT, "The offset after the last copied record")},
-    {4, AT(remote_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
-        OUTPUT("remote_bytes", BYTES, "remote", "The size in remote storage")},
-    {6, AT(copy_lag_bytes), FIELD_NUMBER, MODEL_UNKNOWN, OUTPUT("copy_lag_bytes", BYTES, "copy lag",
-        "The size of the closed segments that are not copied")},
-    {MEMBER(failure.since_ms), JSON("failing_since_ms", TIME_OR_0, "When tiering began to fail")},
-    {MEMBER(failure.message), JSON("error", TEXT, "Why it fails")},
-    {3, AT(high_watermark), FIELD_NUMBER, MODEL_UNKNOWN},
-    {5, AT(local_only_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
-    {7, AT(failure), FIELD_STRUCT, .of = &failure_fields},
 );
 #undef OWNER
 

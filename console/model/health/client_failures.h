@@ -2,27 +2,8 @@
  * raise. Clients choose most of the strings, so advice never contains them. */
 #pragma once
 
-#include "common/wire/client_failure.h"
-#include "console/model/text/causes.h"
-
-enum { BROKER_MAX_CLIENT_FAILURES = 256 };
-
-/* The snapshot owns the strings, which are NULL if unknown. Times are by the console's clock. */
-struct model_client_failure {
-    int32_t broker;
-    enum client_failure_kind kind;
-    enum client_failure_state state;
-    const char *user;
-    const char *host;
-    const char *client_id;
-    const char *object;
-    const char *error;
-    const char *detail;
-    bool is_shared; /* The strings describe only the latest of several different failures. */
-    int64_t count;
-    int64_t first_ms;
-    int64_t last_ms;
-};
+#include "console/model/health/condition_causes.h"
+#include "console/model/snapshot/clients.h"
 
 /* Returns how many of broker_status.client_failures are valid: none if the report is outdated. */
 int client_failures_of_broker(const struct model *m, const struct model_broker *b);

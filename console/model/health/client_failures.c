@@ -1,4 +1,4 @@
-#include "console/model/snapshot/client_failures.h"
+#include "console/model/health/client_failures.h"
 
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/clients.h"

@@ -1,0 +1,108 @@
+/* A cause is one line of the health panel: what is wrong, its symptoms and a remedy. This header
+ * declares the functions that count and describe the conditions of each feature. The rows of
+ * health_conditions.c name them, and struct health_condition says what each kind must do.
+ *
+ * The texts contain names from the cluster and must be sanitized before they are displayed. */
+#pragma once
+
+#include "console/base/text_format.h"
+#include "console/model/health/health.h"
+
+struct model_cause {
+    enum model_reason_id reason; /* The condition that selects the affected objects in a view. */
+    enum model_health severity;  /* That of the worst symptom. OK means a notice. */
+    int64_t since_ms;            /* When the console first saw the condition, or 0. */
+    const char *group;           /* The affected group, owned by the snapshot, or NULL. */
+    char what[TEXT_MAX];         /* For example "broker 2 is down". */
+    char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
+    char remedy[TEXT_MAX];       /* May be "". */
+    const char *connector;       /* Like `group`. */
+    bool is_reported;            /* A node reports it, and no view lists its objects. */
+};
+
+enum {
+    MODEL_MAX_GROUP_CAUSES = 8,
+    MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
+    MODEL_MAX_HEALING_CAUSES = 4,
+    MODEL_MAX_BACKUP_CAUSES = 4,
+    MODEL_MAX_CONNECTOR_CAUSES = 5,
+    MODEL_MAX_CAUSES_EACH = 16, /* For any one condition. */
+    /* Every condition can have one cause. Broker faults, reports and further causes share the rest.
+     */
+    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + 40
+};
+
+/* backup_causes.c */
+
+int64_t backup_count_problems(const struct model *m);
+int backup_describe_problems(const struct model *m, const struct model_reason *r,
+                             struct model_cause *out);
+enum { BACKUP_MAX_FINDINGS = 4 };
+/* Describes the topic's findings, and returns their number. Warnings precede notices. */
+int backup_health_describe(const struct model_topic *t,
+                           struct model_cause out[BACKUP_MAX_FINDINGS]);
+
+/* flood_causes.c */
+
+struct client_flood;
+/* Appends "client crawler (alice at 10.0.0.7)". */
+void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX]);
+/* The cause names the flood with the largest share. */
+int64_t clients_count_floods(const struct model *m);
+void clients_describe_floods(const struct model *m, struct model_cause *out);
+
+/* connect_causes.c */
+
+int64_t connect_count_unavailable(const struct model *m);
+void connect_describe_unavailable(const struct model *m, struct model_cause *out);
+int64_t connect_count_failed(const struct model *m);
+int connect_describe_failed(const struct model *m, const struct model_reason *r,
+                            struct model_cause *out);
+
+/* damage_causes.c */
+
+/* Describes the ranges that raise `reason`, and returns the number of causes. A range that is the
+ * same on several brokers is one cause. The last cause counts the ranges that do not fit. */
+int damage_causes(const struct model *m, const struct model_reason *reason,
+                  struct model_cause out[MODEL_MAX_DAMAGE_CAUSES]);
+/* Returns the number of followers on live brokers that keep records which their leader lacks. */
+int64_t damage_count_conflicts(const struct model *m);
+/* Names the first of those followers in `cause`. */
+void damage_describe_conflicts(const struct model *m, struct model_cause *cause);
+
+/* healing_causes.c */
+
+struct model_goal;
+/* Describes the goal's state and the operator's next step. */
+struct model_cause model_goal_cause(const struct model_goal *g);
+int64_t model_count_healing(const struct model *m);
+int model_healing_causes(const struct model *m, const struct model_reason *r,
+                         struct model_cause *out);
+
+/* link_causes.c */
+
+struct model_link;
+/* Formats "node 1 cannot reach broker 3 at HOST:PORT (silent)", sanitized, and returns `out`. */
+char *links_text(const struct model_link *link, char out[TEXT_MAX]);
+int64_t links_count_broken(const struct model *m);
+void links_describe_broken(const struct model *m, struct model_cause *out);
+/* If the broker lags behind a leader that it cannot reach, says so and replaces the remedy. */
+void links_explain_lag(const struct model *m, int32_t broker, struct model_cause *cause);
+
+/* set_aside_causes.c */
+
+int64_t set_aside_count_unexplained(const struct model *m);
+int64_t set_aside_count_kept(const struct model *m);
+void set_aside_describe_cause(const struct model *m, struct model_cause *out);
+
+/* tiering_causes.c */
+
+/* Counts the failing partitions, except those whose leader fails as a whole. */
+int64_t tiering_count_failing_partitions(const struct model *m);
+void tiering_describe_brokers(const struct model *m, struct model_cause *cause);
+void tiering_describe_partitions(const struct model *m, struct model_cause *cause);
+
+/* transaction_causes.c */
+
+/* Fills in `what` and `symptoms` for the snapshot's hanging transactions. */
+void transactions_describe_hanging(const struct model *m, struct model_cause *out);

@@ -1,0 +1,50 @@
+/* What a snapshot remembers of a group's earlier commits. health/group_progress.h evaluates it. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+/* A time at which the committed offset was the consumer's position. */
+struct commit_position {
+    int64_t at_ms;
+    int64_t offset;
+    int64_t lag;
+};
+
+/* The recent commits of a group on one partition. An idle partition has none. All times are 0 until
+ * they have a value. */
+struct commit_history {
+    int64_t committed;        /* The committed offset of the last sample. */
+    int64_t first_ms;         /* The start of the observation. */
+    int64_t waiting_since_ms; /* Since when the console has seen lag and no commit. */
+    int64_t unseen_commit_ms; /* The last commit, if it predates an unbroken wait since first_ms. */
+    int64_t commit_ms;        /* The last change of the committed offset. */
+    int64_t caught_up_ms;     /* When the group last had consumed all that a poll had seen. */
+    int64_t rewound_ms;
+    int64_t
+        lag_since_ms; /* As waiting_since_ms, but an outage or a new member does not restart it. */
+    int64_t end_offset;        /* The high watermark of the last sample. */
+    int64_t written_ms;        /* When it last rose. */
+    int64_t backlog_commit_ms; /* The last commit that consumed only part of an older backlog. */
+    int64_t last_gap_ms;       /* The time between the last two commits. */
+    /* The last commit caught up after about this long, so such a wait may be the group's interval.
+     */
+    int64_t tolerated_ms;
+    /* `falls_behind` ends when the lag is back where it began to grow, or has long stopped growing.
+     */
+    int64_t recovery_lag;
+    int64_t peak_lag;
+    int64_t fell_ms;     /* The last commit that showed growth. */
+    int64_t lag_grew_ms; /* When the lag last grew without a commit. */
+    int64_t interval_ms; /* The longest recent time between commits. */
+    int64_t least_lag;   /* A lower bound on the lag that the last commit left. */
+    /* The rate and the lag are compared between `oldest` and `latest`. */
+    struct commit_position oldest;
+    struct commit_position middle;
+    struct commit_position latest;
+    uint8_t interval_samples; /* Saturates at the number that makes interval_ms reliable. */
+    bool has_committed;       /* The console has seen a commit. */
+    bool has_stalled;         /* The current wait has been reported as a stall. */
+    bool falls_behind;        /* As of the last commit. */
+    bool has_trend;           /* The commits suffice to tell whether the group falls behind. */
+    bool has_bursts;          /* Records do not arrive continuously. */
+};

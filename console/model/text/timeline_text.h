@@ -1,0 +1,12 @@
+/* Says why a timeline may be incomplete, or have wrong times. */
+#pragma once
+
+#include "console/model/snapshot/timeline.h"
+
+/* These write a sentence, or "", and return `out`. They name the nodes in `state` that have a
+ * problem; those whose history does not reach back to `from_ms`, or to the oldest event if that is
+ * 0; and those with a wrong clock. */
+char *timeline_describe_sources(const struct model *m, enum history_state state,
+                                char out[TEXT_MAX]);
+char *timeline_describe_start(const struct model *m, int64_t from_ms, char out[TEXT_MAX]);
+char *timeline_describe_clocks(const struct model *m, char out[TEXT_MAX]);
