@@ -41,7 +41,11 @@ jobs:
       # Some tests create their own network and mount namespaces.
       options: --privileged --init --shm-size=1g
     steps:
+      - name: Install git, with which the lint compares its baselines with the history
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - name: Install the packages
         run: |
           . conf/debian_packages.sh

@@ -15,9 +15,8 @@ CYCLES = "tests/lint/baseline_cycles.txt"
 LOWER = "run tests/lint/lint.py --lower-baselines . build/dev"
 
 
-def read_baseline(tree, path):
+def read_baseline(text):
     """Yields (line, words) for each entry. An indented line continues an entry."""
-    text = tree.text(path)
     for entry in re.finditer(r"(?m)^[^#\s].*(?:\n .*)*", text):
         yield text.count("\n", 0, entry.start()) + 1, entry.group().split()
 
@@ -43,13 +42,14 @@ def complex_functions(tree):
     return found
 
 
-def recorded_functions(tree):
-    return {(path, name): (int(count), line) for line, (path, name, count) in read_baseline(tree, BRANCHES)}
+def recorded_functions(text):
+    """Maps (path, name) to (branches, line of the entry)."""
+    return {(path, name): (int(count), line) for line, (path, name, count) in read_baseline(text)}
 
 
 def check_branches(tree):
     actual = complex_functions(tree)
-    recorded = recorded_functions(tree)
+    recorded = recorded_functions(tree.text(BRANCHES))
     for (path, name), (count, line) in actual.items():
         limit, _ = recorded.get((path, name), (MAX_BRANCHES, 0))
         if count > limit:
@@ -65,10 +65,10 @@ def product_cycles(tree):
             for cycle in file_cycles(tree, module)]
 
 
-def recorded_cycles(tree):
+def recorded_cycles(text):
     """Maps the line of each entry to its set of paths."""
     return {line: {folder.removesuffix(":") + "/" + name for name in names}
-            for line, (folder, *names) in read_baseline(tree, CYCLES)}
+            for line, (folder, *names) in read_baseline(text)}
 
 
 def cycle_entry(paths):
@@ -80,7 +80,7 @@ def check_cycles(tree):
     if tree.unbuilt_modules():
         return  # check_symbols reports them.
     actual = product_cycles(tree)
-    recorded = recorded_cycles(tree)
+    recorded = recorded_cycles(tree.text(CYCLES))
     for cycle in actual:
         added = min((cycle.paths - paths for paths in recorded.values()), key=len, default=cycle.paths)
         if added:
@@ -97,8 +97,8 @@ def lower_baselines(tree):
     """Rewrites both baselines, without adding or raising an entry. All modules must be built."""
     actual = complex_functions(tree)
     write_baseline(tree, BRANCHES, [[*key, str(min(limit, actual[key][0]))]
-                                    for key, (limit, _) in recorded_functions(tree).items() if key in actual])
-    recorded = recorded_cycles(tree).values()
+                                    for key, (limit, _) in recorded_functions(tree.text(BRANCHES)).items() if key in actual])
+    recorded = recorded_cycles(tree.text(CYCLES)).values()
     remaining = [cycle.paths & paths for cycle in product_cycles(tree) for paths in recorded]
     write_baseline(tree, CYCLES, [cycle_entry(paths) for paths in remaining if len(paths) > 1])
 

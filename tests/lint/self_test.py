@@ -4,12 +4,16 @@
 import glob
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import lint
+from checks_baseline_history import THIS_FILE, check_history
 from checks_complexity import BRANCHES, CYCLES
+from source_tree import Tree
 
 LOW_C = '#include "common/low/low.h"\n\nint low_answer(void)\n{\n    return 42;\n}\n'
 HIGH_C = ('#include "broker/high/high.h"\n\n#include "common/low/low.h"\n\n'
@@ -69,12 +73,16 @@ class LintTest(unittest.TestCase):
             self.write(f"{self.build}/lib{name}.a", "")
         self.write(f"{self.build}/compile_commands.json", json.dumps(commands))
 
+    def lint(self):
+        """The tree has no history; BaselineHistoryTest covers that notice."""
+        return [finding for finding in lint.run(self.root, self.build) if finding.rule != "history"]
+
     def found(self):
         with open(os.path.join(self.build, "modules.txt"), "w", encoding="utf-8") as f:
             for name, (folder, uses) in self.modules.items():
                 f.write(f"{name}|{folder}|{uses}|{self.build}/lib{name}.a\n")
         self.compile()
-        return [(f.rule, f.path, f.line) for f in lint.run(self.root, self.build)]
+        return [(f.rule, f.path, f.line) for f in self.lint()]
 
     def expect(self, *findings):
         self.assertEqual(sorted(self.found()), sorted(findings))
@@ -204,7 +212,7 @@ class LintTest(unittest.TestCase):
         self.expect()
         self.write_calls(b="CALL_A()")
         self.expect(("file-cycle", "common/low/a/low.c", 1))
-        self.assertIn("(common/low/a/low.c uses b, common/low/b/low.c uses a)", lint.run(self.root, self.build)[0].problem)
+        self.assertIn("(common/low/a/low.c uses b, common/low/b/low.c uses a)", self.lint()[0].problem)
 
     def test_file_cycle_through_a_pasted_name(self):
         self.write_calls(a="b()", b="#define HANDLER(x, y) x##y\n    void (*volatile handler)(void) = HANDLER(a,)")
@@ -232,10 +240,17 @@ class LintTest(unittest.TestCase):
         lint.lower_baselines(self.root, self.build)
         self.assertEqual(self.read(CYCLES), "common/low: a/low.c b/low.c\n")
 
+    def test_lowering_never_adds_a_cycle(self):
+        self.write(CYCLES, "common/low: a/low.c b/low.c\n")
+        self.write_calls(a="b()", b="a()", c="d()", d="c()")
+        self.expect(("file-cycle", "common/low/c/low.c", 1))
+        lint.lower_baselines(self.root, self.build)
+        self.assertEqual(self.read(CYCLES), "common/low: a/low.c b/low.c\n")
+
     def test_unbuilt_module(self):
         self.expect()
         os.remove(f"{self.build}/liblow.a")
-        self.assertEqual([finding.rule for finding in lint.run(self.root, self.build)], ["symbol"])
+        self.assertEqual([finding.rule for finding in self.lint()], ["symbol"])
         for build in (self.build, None):
             self.assertRaises(SystemExit, lint.lower_baselines, self.root, build)
 
@@ -370,6 +385,146 @@ class LintTest(unittest.TestCase):
         self.expect(("cycle", "common/low/CMakeLists.txt", 1),
                     ("cycle", "broker/high/CMakeLists.txt", 1),
                     ("upward", "common/low/CMakeLists.txt", 1))
+
+
+@unittest.skipUnless(shutil.which("git"), "git is not installed")
+class BaselineHistoryTest(unittest.TestCase):
+    FUNCTIONS = "console/a.c f 25\nconsole/b.c g 22\n"
+    FILES = "console: a.c b.c\nconsole: c.c d.c\n"
+    write = LintTest.write
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.root = os.path.join(folder.name, "tree")
+        for name in "abcde":
+            self.write(f"console/{name}.c", f"int {name};\n")
+        self.git("init")
+        self.commit(functions="", cycles="")  # A raise from before the rule does not count.
+        self.commit(functions=self.FUNCTIONS, cycles=self.FILES)
+        self.write(THIS_FILE, "")
+        self.commit()
+
+    def git(self, *arguments):
+        environment = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}
+        subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *arguments],
+                       cwd=self.root, env=environment, check=True, capture_output=True)
+
+    def edit(self, functions=None, cycles=None):
+        for path, text in ((BRANCHES, functions), (CYCLES, cycles)):
+            if text is not None:
+                self.write(path, text)
+
+    def commit(self, **baselines):
+        self.edit(**baselines)
+        self.git("add", "--all")
+        self.git("commit", "--allow-empty", "--message", "change")
+
+    def expect(self, *places, notice=None):
+        findings = list(check_history(Tree(self.root)))
+        if notice:
+            self.assertIn(findings[0].rule, lint.ADVISORY)
+            self.assertIn(notice, findings.pop(0).problem)
+        self.assertEqual([(f.rule, f.path, f.line) for f in findings], [("raised-baseline", *place) for place in places])
+
+    def test_lowered(self):
+        self.expect()
+        self.edit(functions="console/a.c f 24\n", cycles="console: c.c d.c\n")
+        self.expect()
+
+    def test_raised_function(self):
+        for text, line in (("console/a.c f 26\n", 1), (self.FUNCTIONS + "console/a.c h 21\n", 3), ("console/c.c h 21\n", 1)):
+            self.edit(functions=text)
+            self.expect((BRANCHES, line))
+
+    def test_raised_cycle(self):
+        for text, line in (("console: a.c b.c e.c\n", 1), ("console: a.c e.c\n", 1), ("console: a.c b.c c.c d.c\n", 1),
+                           (self.FILES + "console: b.c c.c\n", 3)):
+            self.edit(cycles=text)
+            self.expect((CYCLES, line))
+
+    def test_lint_reports_a_raise(self):
+        self.edit(functions="console/a.c f 26\n")
+        self.assertIn("raised-baseline", {finding.rule for finding in lint.run(self.root)} - lint.ADVISORY)
+
+    def test_committed_raise_fails_until_it_is_taken_back(self):
+        self.commit(functions="console/a.c f 27\n", cycles="console: a.c b.c e.c\n")
+        self.commit(functions="console/a.c f 26\n")
+        self.commit()
+        self.expect((BRANCHES, 1), (CYCLES, 1))
+        self.commit(functions="console/a.c f 25\n", cycles="console: a.c b.c\n")
+        self.expect()
+
+    def test_lowered_and_raised_again(self):
+        self.commit(functions="console/a.c f 24\n", cycles="console: a.c b.c\n")
+        self.commit(functions=self.FUNCTIONS, cycles=self.FILES)
+        self.expect((BRANCHES, 1), (BRANCHES, 2), (CYCLES, 2))
+
+    def test_raise_in_the_commit_that_adds_the_rule(self):
+        self.edit(functions="console/a.c f 26\n")
+        self.git("commit", "--all", "--amend", "--no-edit")
+        self.expect((BRANCHES, 1))
+
+    def test_commit_without_a_baseline(self):
+        os.remove(os.path.join(self.root, BRANCHES))
+        self.commit()
+        self.commit(functions="console/a.c f 26\nconsole/b.c g 22\n")
+        self.expect((BRANCHES, 1))
+
+    def test_renamed_file(self):
+        self.git("mv", "console/a.c", "console/x.c")
+        self.edit(functions="console/x.c f 25\n", cycles="console: b.c x.c\n")
+        self.expect()
+        self.commit()
+        self.write("console/x.c", "char rewritten;\n")
+        self.write("console/a.c", "char unrelated;\n")
+        self.commit()
+        self.expect()
+        self.edit(functions="console/x.c f 26\n", cycles="console: a.c b.c x.c\n")
+        self.expect((BRANCHES, 1), (CYCLES, 1))
+
+    def test_file_moved_and_rewritten(self):
+        os.remove(os.path.join(self.root, "console/a.c"))
+        self.write("console/low/a.c", "char rewritten;\n")
+        self.edit(cycles="console: b.c low/a.c\n")
+        self.expect()
+        self.commit()
+        self.git("mv", "console/low/a.c", "console/low/x.c")
+        self.commit()
+        self.commit(cycles="console: b.c low/x.c\n")
+        self.expect()
+
+    def test_function_moved_and_then_renamed(self):
+        self.commit(functions="console/c.c f 25\n")
+        self.commit(functions="console/c.c h 25\n")
+        self.expect()
+        self.edit(functions="console/c.c i 25\nconsole/c.c j 21\n")
+        self.expect((BRANCHES, 2))
+
+    def test_shallow_clone(self):
+        self.commit(functions="console/a.c f 26\n")
+        for depth, places, notice in ((1, [], "shallow"), (2, [(BRANCHES, 1)], "shallow"), (3, [(BRANCHES, 1)], None)):
+            origin, clone = self.root, f"{self.root}-{depth}"
+            self.git("clone", f"--depth={depth}", "file://" + origin, clone)
+            self.root = clone
+            self.expect(*places, notice=notice)
+            self.root = origin
+
+    def test_archive_inside_another_checkout(self):
+        self.root = os.path.join(self.root, "archive")
+        self.edit(functions="console/a.c f 26\n", cycles="")
+        self.expect(notice="not a git checkout")
+
+    def test_unreadable_history(self):
+        with mock.patch.dict(os.environ, PATH=self.root):
+            self.expect(notice="git is not installed")
+        os.remove(os.path.join(self.root, ".git/HEAD"))
+        self.expect(notice="git cannot read the history")
+
+    def test_checkout_of_another_user(self):
+        self.commit(functions="console/a.c f 26\n")
+        with mock.patch.dict(os.environ, GIT_TEST_ASSUME_DIFFERENT_OWNER="1", GIT_CONFIG_GLOBAL=os.devnull, GIT_CONFIG_NOSYSTEM="1"):
+            self.expect((BRANCHES, 1))
 
 
 if __name__ == "__main__":
