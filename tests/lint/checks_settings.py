@@ -26,9 +26,9 @@ GETTER_TYPES = {"bool": {"BOOL"}, "int": {"SHORT", "INT"}, "long": {"SHORT", "IN
                 "string": {"STRING", "CLASS", "PASSWORD"}, "list": {"LIST"}}
 GETTER = re.compile(rf'\bsettings_({"|".join(GETTER_TYPES)}|has_value|is_set|origin|info_of)\([^,;"]*,\s*{NAME}[,)]')
 # Names also reach the getters through tables, constants and helpers. In these folders, every string of this form is therefore taken
-# for a setting. A Java class does not match.
+# for a setting. A Java class and a header do not match.
 NAME_FOLDERS = ("broker/", "common/tls_config/")
-DOTTED_NAME = re.compile(r'"(?:listener\.name\.metrics\.(?:plain\.)?)?([a-z]\w*(?:\.[a-z]\w*)+)"')
+DOTTED_NAME = re.compile(r'"(?:listener\.name\.metrics\.(?:plain\.)?)?([a-z]\w*(?:\.[a-z]\w*)+)(?<!\.h)"')
 FEATURES = {name + ".version" for name in
             ("barnabas", "eligible.leader.replicas", "group", "kraft", "metadata", "share", "streams", "transaction")}
 FILES = {"barnabasd.service", "bootstrap.checkpoint", "meta.properties", "owner.marker", "partition.metadata"}
