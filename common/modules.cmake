@@ -27,7 +27,7 @@ if(BARNABAS_SANITIZE)
     target_compile_options(barnabas_flags INTERFACE -fno-sanitize-recover=undefined)
   endif()
 endif()
-# The tests are about 300 programs, which gold links in a third of the time. Release builds keep the default linker.
+# gold links the tests in a third of the time. Release builds keep the default linker.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   include(CheckLinkerFlag)
   check_linker_flag(C -fuse-ld=gold HAVE_GOLD_LINKER)

@@ -23,15 +23,39 @@ function(test_program name)
   program(${name} SOURCES ${sources} USES ${T_USES} LINKS ${T_LINKS})
 endfunction()
 
-# unit_test(NAME SOURCES ... USES ... LINKS ...) declares a cmocka program and registers it with ctest.
-function(unit_test name)
-  cmake_parse_arguments(T "" "" "SOURCES;USES;LINKS" ${ARGN})
-  test_program(${name} SOURCES ${T_SOURCES} USES ${T_USES} test_rng LINKS ${T_LINKS} PkgConfig::CMOCKA)
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 300)
-  if(CMAKE_CROSSCOMPILING_EMULATOR)
-    set_tests_properties(${name} PROPERTIES TIMEOUT 3000)
+# unit_tests(PROGRAM [TESTS ...] [SOURCES ...] [USES ...] [LINKS ...])
+#
+# Links cmocka test files into one program, and registers each file with ctest; see support/test_main.h. Without TESTS, these are
+# the files test_*.c of the folder that no earlier call has taken. SOURCES are their fixtures. Tests need a program of their own only
+# if they replace functions of the product.
+function(unit_tests program)
+  cmake_parse_arguments(T "" "" "TESTS;SOURCES;USES;LINKS" ${ARGN})
+  if(NOT T_TESTS)
+    file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS test_*.c)
+    list(TRANSFORM files REPLACE "\\.c$" "" OUTPUT_VARIABLE T_TESTS)
+    get_directory_property(taken TESTS)
+    list(REMOVE_ITEM T_TESTS ${taken})
   endif()
+  list(TRANSFORM T_TESTS APPEND .c OUTPUT_VARIABLE files)
+  test_program(${program} SOURCES ${files} ${T_SOURCES} USES ${T_USES} test_rng LINKS test_main ${T_LINKS} PkgConfig::CMOCKA)
+  add_dependencies(unit_test_programs ${program})
+  foreach(test ${T_TESTS})
+    if(NOT test STREQUAL program)
+      file(CREATE_LINK ${program} ${CMAKE_CURRENT_BINARY_DIR}/${test} SYMBOLIC)
+      add_custom_target(${test} DEPENDS ${program})
+    endif()
+    add_test(NAME ${test} COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} ${CMAKE_CURRENT_BINARY_DIR}/${test})
+  endforeach()
+  set_tests_properties(${T_TESTS} PROPERTIES TIMEOUT 300)
+  if(CMAKE_CROSSCOMPILING_EMULATOR)
+    set_tests_properties(${T_TESTS} PROPERTIES TIMEOUT 3000)
+  endif()
+endfunction()
+add_custom_target(unit_test_programs)
+
+# slow_tests(NAME...) keeps tests out of the quick suite.
+function(slow_tests)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS slow)
 endfunction()
 
 # unsanitized_test(NAME) makes tests/run.sh --all run the test from the release build.
@@ -48,7 +72,7 @@ function(exhaustive_test name)
   set_property(TEST ${name} APPEND PROPERTY LABELS exhaustive)
 endfunction()
 
-# Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.
+# Each test is labelled with the name of its folder, for ctest -L.
 foreach(dir support unit broker real_and_simulated_io sim fuzz bench/cloud bench/log
     bench/failover bench/placement bench/suite integration console service lint)
   set(CMAKE_DIRECTORY_LABELS ${dir})

@@ -82,7 +82,7 @@ struct fetch_request *new_fetch_request(struct arena *arena, int64_t offset, int
 void request_fill(struct one_broker *b, int16_t key, int16_t version, void *request,
                   struct arena *arena);
 
-/* Test cases defined in test_client_apis_fetch.c. */
+/* Test cases defined in client_apis_fetch_tests.c. */
 void test_fetch_waits(void **state);
 void test_fetch_limits(void **state);
 void test_fetch_limit_overrides_min_bytes(void **state);
@@ -94,16 +94,16 @@ void test_idle_connections(void **state);
 void test_disconnect_with_delayed_requests(void **state);
 void test_list_offsets(void **state);
 
-/* Test cases defined in test_client_apis_topics.c. */
+/* Test cases defined in client_apis_topics_tests.c. */
 void test_topic_pages(void **state);
 void test_authorized_operations(void **state);
 
-/* Test cases defined in test_client_apis_delete_records.c. */
+/* Test cases defined in client_apis_delete_records_tests.c. */
 void test_delete_records(void **state);
 void test_delete_records_of_offsets_topic(void **state);
 void test_retention_check(void **state);
 
-/* Test cases defined in test_client_apis_configs.c. */
+/* Test cases defined in client_apis_configs_tests.c. */
 void test_configs_precedence(void **state);
 void test_configs_of_several_topics(void **state);
 void test_configs_validation(void **state);

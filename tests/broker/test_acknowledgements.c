@@ -6,6 +6,7 @@
 #include "common/wire/messages/alter_replica_log_dirs.h"
 #include "common/wire/messages/delete_records.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { RECORDS = 10, DELETED = 4, DELAY_US = 1500000, IN_BODY = 70 };
 
@@ -112,7 +113,7 @@ static void test_skipped_damage_survives(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_delete_records_survives),

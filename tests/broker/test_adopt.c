@@ -16,6 +16,7 @@
 #include "common/wire/messages/describe_share_group_offsets.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 #define OFFSETS     "__consumer_offsets"
 #define STATE_TOPIC "__share_group_state"
@@ -385,7 +386,7 @@ static void adopting_needs_alter_on_the_cluster(UNUSED void **state)
     raw_conn_free(admin);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(records_and_outcomes_survive_power_cuts, stop),

@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_replica_log_dirs.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { TARGET = 3 };
 
@@ -383,7 +384,7 @@ static void test_dir_is_chosen_before_the_topic_exists(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_replica_uses_requested_dir),

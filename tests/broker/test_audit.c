@@ -20,6 +20,7 @@
 #include "common/wire/messages/remove_raft_voter.h"
 #include "common/wire/messages/update_features.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 #define SUPER_USERS "super.users=User:ANONYMOUS"
@@ -357,7 +358,7 @@ static void test_full_backlog_refuses_changes(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_effective_changes_are_named_in_full),

@@ -9,6 +9,7 @@
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define PLAIN(text)                                                                                \
     (&(struct sasl_authenticate_request){{(const uint8_t *)(text), sizeof(text) - 1}})
@@ -209,7 +210,7 @@ static void shutdown_cancels_a_delayed_failure(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(no_api_is_served_before_authentication),

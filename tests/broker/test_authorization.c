@@ -18,6 +18,7 @@
 #include "common/wire/messages/skip_damage.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define AUTHORIZER  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 #define SUPER_USERS "super.users= User:CN=a,O=b ; User:ANONYMOUS"
@@ -516,7 +517,7 @@ static void test_denial_log(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_api_declares_its_rule),

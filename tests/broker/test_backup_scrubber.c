@@ -2,6 +2,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/backup.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { TARGET_MS = 4000, STEP_MS = 100, COMPLETE_MS = 5 * TARGET_MS };
 
@@ -185,7 +186,7 @@ static void an_idle_partition_costs_three_reads_per_target(void **state UNUSED)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(an_emptied_store_is_reported_and_filled_again),

@@ -16,6 +16,7 @@
 #include "broker/metadata/stored_tables.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, TARGET_MS = 2000 };
 
@@ -1184,7 +1185,7 @@ static void test_undescribed_copy_is_kept_until_it_is_replaced(void **state)
     assert_null(remote_log_segment(leader()->backup->remote, &undescribed));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_description_outlasts_the_loss_of_all_remote_log_metadata,

@@ -6,6 +6,7 @@
 #include "broker/api/handlers.h"
 #include "broker/metadata/record_serde.h"
 #include "common/wire/messages/feature_level_record.h"
+#include "tests/support/test_main.h"
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"
 
@@ -179,7 +180,7 @@ static void test_invalid_checkpoint_is_rejected(void **state)
     expect_rejected("", 0, "metadata.version");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_initial_metadata_version),

@@ -4,6 +4,7 @@
 #include "broker/security/authorizer.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { BROKER_PORT = 9092 };
 
@@ -203,7 +204,7 @@ static void test_new_epoch_keeps_acks_one_records(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_default_timeout),

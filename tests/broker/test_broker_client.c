@@ -16,6 +16,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/register_broker_record.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/test_main.h"
 
 enum { PORT = 9092, OTHER_PORT = 9094, CONNS_MAX = 8, REQUESTS_MAX = 16 };
 
@@ -551,7 +552,7 @@ static void test_cancel_from_callback(void **state)
     fixture_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_channels),

@@ -8,6 +8,7 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/test_main.h"
 
 static void test_metadata(void **state)
 {
@@ -256,7 +257,7 @@ static void test_stop_with_delayed_fetch(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_metadata),

@@ -9,6 +9,7 @@
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/test_main.h"
 
 static struct one_broker *server;
 static struct raw_conn *client;
@@ -289,7 +290,7 @@ static void test_connection_rate(void **state)
 
 #define TEST(name, setting) cmocka_unit_test_prestate_setup_teardown(name, setup, teardown, setting)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_the_most_specific_quota_applies, NULL),

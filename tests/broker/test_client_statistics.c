@@ -10,6 +10,7 @@
 #include "common/wire/statistics.h"
 #include "broker/metrics/failure_table.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct one_broker *server;
 static struct raw_conn *admin;
@@ -323,7 +324,7 @@ static void test_noisy_clients_displace_no_failure(void **state)
     assert_int_equal(get_failure(admin, "299")->state, CLIENT_FAILURE_CONTINUOUS);
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_traffic_by_client_and_partition),

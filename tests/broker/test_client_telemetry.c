@@ -12,6 +12,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/push_telemetry.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define PRODUCER "org.apache.kafka.producer."
 
@@ -336,7 +337,7 @@ static void one_principal_cannot_inflate_the_scrape(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(telemetry_is_off_without_a_subscription),

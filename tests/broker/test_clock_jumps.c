@@ -7,6 +7,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define DAY_MS    INT64_C(86400000)
 #define DECADE_MS (3650 * DAY_MS)
@@ -543,7 +544,7 @@ static void test_records_from_a_clock_in_doubt_do_not_fill_the_disk(void **state
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_clock_jumps_change_no_epoch),

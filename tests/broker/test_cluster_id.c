@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define VOTERS "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"
 #define NAMED  "1@host1:9093,2@host2:9093,3@host3:9093"
@@ -270,7 +271,7 @@ static void a_new_id_does_not_start_with_a_dash(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(correcting_a_typo_is_enough),

@@ -16,6 +16,7 @@
 #include "common/wire/messages/offset_delete.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/update_features.h"
+#include "tests/support/test_main.h"
 
 /* Member a has been told to give partitions 2 and 3 to member b. */
 static struct group_fixture *begin_handover(void)
@@ -420,7 +421,7 @@ static void test_enabling_the_protocol(void **state)
     group_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_first_member),

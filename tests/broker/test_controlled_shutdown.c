@@ -9,6 +9,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
@@ -314,7 +315,7 @@ static void test_stop_during_startup(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_registers_twice),

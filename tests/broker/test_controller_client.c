@@ -10,6 +10,7 @@
 #include "common/wire/messages/list_partition_reassignments.h"
 #include "tests/broker/fake_voters.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SHORT_MS = 200, CLIENT_CORRELATION = 4711 };
 
@@ -592,7 +593,7 @@ static void test_local_controller_resigns(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_broker_request),

@@ -12,6 +12,7 @@
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
 #include "tests/support/replica_access.h"
+#include "tests/support/test_main.h"
 
 struct fixture {
     struct populated_broker *broker;
@@ -324,7 +325,7 @@ static void test_stop_while_a_batch_is_applied(void **state)
     one_broker_free(node);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_config_resources, setup, teardown),

@@ -11,6 +11,7 @@
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/vote.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
@@ -322,7 +323,7 @@ static void test_quorum_request_that_cannot_be_encoded(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_envelope_is_executed),

@@ -8,6 +8,7 @@
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/dir_save_restore.h"
 
 /* Corrupt every 41st byte of each file, or every byte if the environment variable LOG_FLIPS is
@@ -231,7 +232,7 @@ static void test_truncated_files(void **state)
     corrupt_each_file(true);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bit_flips),

@@ -2,6 +2,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { RECORDS = 10, MANY_BYTES = 3 << 20, SLOW_US = 100000 };
 
@@ -87,7 +88,7 @@ static void test_slow_recovery_does_not_block_others(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_power_loss_with_leader_down),

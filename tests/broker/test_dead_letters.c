@@ -6,6 +6,7 @@
 #include "common/wire/messages/share_fetch.h"
 #include "common/wire/record_iterator.h"
 #include "tests/broker/share_consumer_fixture.h"
+#include "tests/support/test_main.h"
 
 #define TOPIC "dlq.t"
 
@@ -213,7 +214,7 @@ static void test_partitions_wait_for_their_turn(void **state)
     share_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rejected_and_exhausted_records),

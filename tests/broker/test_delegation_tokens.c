@@ -19,6 +19,7 @@
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SASL_PORT = 9094, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, SWEEP_MS = 20000, LIMIT = 4 };
 
@@ -472,7 +473,7 @@ static void former_nodes_make_room_for_the_principals_of_new_ones(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(times_follow_the_settings),

@@ -5,6 +5,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/describe_backup.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 static const struct describe_backup_request REQUEST = {.key_prefix = {"old/", 4}};
 static struct arena arena;
@@ -67,7 +68,7 @@ static void test_queries_are_limited_and_cancelled(void **state)
     three_brokers_free(t); /* A query is still running. */
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_alter_is_required),
                                        cmocka_unit_test(test_queries_are_limited_and_cancelled)};

@@ -12,6 +12,7 @@
 #include "common/wire/messages/topic_record.h"
 #include "tests/broker/fake_voters.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SHORT_MS = 200, EPOCH = 5 };
 
@@ -470,7 +471,7 @@ static void test_failed_directory(void **state)
     fake_voters_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_placement_is_reported_once),

@@ -2,6 +2,7 @@
  * initial.broker.registration.timeout.ms. Apache Kafka 4.4.0 exits when that timeout expires. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 #define VOTERS   "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093"
 #define COMBINED "broker,controller"
@@ -139,7 +140,7 @@ static void the_timeout_ends_the_wait_for_a_controller(void **state)
     nodes_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_duplicate_broker_exits),

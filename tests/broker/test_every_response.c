@@ -4,6 +4,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
+#include "tests/support/test_main.h"
 
 /* A boundary value can be a timeout, so such a request need not get a response. */
 enum { BROKER_SIZE = 3, SAMPLE_WAIT_MS = 60000, BOUNDARY_WAIT_MS = 1000 };
@@ -168,7 +169,7 @@ static void test_encoding_failure(void **state)
     arena_free(&arena);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_encoding_failure),

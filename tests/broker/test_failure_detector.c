@@ -8,6 +8,7 @@
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/update_features.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { VOTERS = 3, NODES = 5, TARGET_MS = 3000, SESSION_MS = 9000, HEARTBEAT_MS = 2000 };
 
@@ -407,7 +408,7 @@ static void test_isolated_leader_follows_short_timeout(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_silent_node_is_replaced_in_time),

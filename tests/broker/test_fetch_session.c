@@ -10,6 +10,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { MANY = 1000 };
 
@@ -472,7 +473,7 @@ static void test_deleted_topic(void **state)
     fixture_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_changes_are_returned),

@@ -13,6 +13,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { WAIT_MS = 20000 };
 
@@ -914,7 +915,7 @@ static void test_only_a_probe_lowers_the_followers_offset(void **state UNUSED)
     fixture_free(old.p);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fetch_advances_high_watermark),

@@ -2,6 +2,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static const char second_dir[] = "/data/b";
 
@@ -333,7 +334,7 @@ static void test_reserve_on_shared_volume(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_full_directory_does_not_block_others),

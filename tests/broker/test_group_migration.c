@@ -6,6 +6,7 @@
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/sync_group.h"
 #include "tests/broker/consumer_group_fixture.h"
+#include "tests/support/test_main.h"
 
 /* A static classic member, which the range assignor puts first. */
 struct classic {
@@ -208,7 +209,7 @@ static void test_classic_members_without_downgrade(void **state)
     group_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),

@@ -9,6 +9,7 @@
 #include "common/wire/messages/find_coordinator.h"
 #include "common/wire/messages/offset_commit.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define PATH "/data/a/" HISTORY_FILE
 #define ALL  ((struct describe_history_request){.max_events = 50})
@@ -385,7 +386,7 @@ static void test_offset_resets(UNUSED void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_failover_is_recorded_once_and_is_no_loss),

@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SECOND_MS = 1000, TIMEOUT_MS = 5000 };
 
@@ -140,7 +141,7 @@ static void test_rejoin_delay_doubles_with_each_recurrence(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sole_replica_keeps_leading_with_bounded_memory),

@@ -6,6 +6,7 @@
 #include "common/wire/messages/heartbeat.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 #define VOTER    "1@10.0.0.1:9093"
 #define COMBINED "broker,controller"
@@ -113,7 +114,7 @@ static void a_single_node_uses_one_replica_and_warns_when_the_cluster_grows(void
     nodes_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_broker_waits_for_the_others),

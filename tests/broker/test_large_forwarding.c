@@ -6,6 +6,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { TOPICS = 200, CREATED_TOPICS = 20 };
 
@@ -101,7 +102,7 @@ static void test_client_closes_after_sending(void **state)
     arena_free(&arena);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_response_and_disconnection),
                                        cmocka_unit_test(test_client_closes_after_sending)};

@@ -16,6 +16,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/streams_group_heartbeat.h"
+#include "tests/support/test_main.h"
 
 enum { TOPICS = 210, FIXTURE_TOPICS = 2 };
 
@@ -278,7 +279,7 @@ static void the_entries_of_a_topology_are_limited(void **state)
     assert_true(client->closed);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(a_listing_lets_others_run_and_sees_one_image),

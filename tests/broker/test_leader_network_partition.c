@@ -8,6 +8,7 @@
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SESSION_MS = 3000 };
 
@@ -398,7 +399,7 @@ static void an_unconfirmed_leader_does_not_reset_an_old_consumer(void **state)
     fixture_free(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_produce_timeout),

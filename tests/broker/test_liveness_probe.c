@@ -12,6 +12,7 @@
 #include "common/wire/messages/describe_configs.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/test_main.h"
 
 enum { SOON_MS = 600, SESSION_MS = 9000, PEER_PORT = 9092, FAR_US = 200000 };
 
@@ -552,7 +553,7 @@ static void shutdown_cancels_probes(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_dead_broker_is_fenced_at_once),

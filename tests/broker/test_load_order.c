@@ -9,6 +9,7 @@
 #include "common/wire/messages/share_fetch.h"
 #include "common/wire/messages/write_txn_markers.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { PARTITIONS = 200 };
 
@@ -142,7 +143,7 @@ static void test_share_consumer(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_producers),

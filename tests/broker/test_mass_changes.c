@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { PARTITIONS = 300, SLICE = 2, STEPS_MAX = 2000000 };
 
@@ -123,7 +124,7 @@ static void test_slow_controlled_shutdown_completes(void **state)
     assert_true(brokers_get(cluster, victim)->stopped);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_replicas_open_and_close_in_slices, setup, teardown),

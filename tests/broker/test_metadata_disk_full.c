@@ -2,6 +2,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 /* A broker whose metadata disk is full would never learn that it had been elected leader. When the
  * current leader fails, leadership must therefore end up on a different in-sync replica. */
@@ -226,7 +227,7 @@ static void test_deposed_leader_ignores_old_metadata(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stale_broker_does_not_lead),

@@ -5,6 +5,7 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/metadata.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { RECORDS = 10, ANY_OP = SIM_ANY_OP };
 static const char second_dir[] = "/data/b";
@@ -297,7 +298,7 @@ static void test_metadata_v0_omits_stopped_broker(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_healthy_directory_keeps_serving),

@@ -2,6 +2,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { RECORDS = 5 };
 
@@ -179,7 +180,7 @@ static void test_unsynced_default_writes_no_marker(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_power_cut_and_lost_disk_need_no_operator),

@@ -16,6 +16,7 @@
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/topic_record.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define PASSES(error)  assert_int_equal(error, KAFKA_NONE)
 #define REFUSED(error) assert_int_equal(error, KAFKA_POLICY_VIOLATION)
@@ -603,7 +604,7 @@ static void test_warns_of_an_older_node(void **state)
     assert_non_null(strstr(wire_str_dup(&arena, describe()->warning), "node 9"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_config_values, stop),

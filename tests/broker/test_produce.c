@@ -10,6 +10,7 @@
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 struct batch_spec {
     const char *topic;
@@ -524,7 +525,7 @@ static void test_producers_expire_at_their_own_interval(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_batch_validation),

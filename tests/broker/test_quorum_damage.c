@@ -2,6 +2,7 @@
 #include "broker/quorum/snapshot.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 #define COMMIT_POINTS "/data/.barnabas-commits"
 
@@ -590,7 +591,7 @@ static void slow_repair_outlasts_news_of_a_dead_leader(void **state)
     expect_repaired_and_destroy();
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stopped_replica_copies_a_damaged_batch),

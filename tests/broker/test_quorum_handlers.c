@@ -6,6 +6,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/vote.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 
@@ -304,7 +305,7 @@ static void fetch_below_log_start_returns_a_snapshot_id(void **state)
     cluster_destroy(&cluster);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fetch_requests_are_validated),

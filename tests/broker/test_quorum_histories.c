@@ -4,6 +4,7 @@
  * those controllers, and must rejoin their own quorum when it returns. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 
@@ -209,7 +210,7 @@ static void voters_return_to_their_disks_one_by_one(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broker_refuses_another_history_and_rejoins_its_own),

@@ -2,6 +2,7 @@
  * disk failures. */
 #include "common/wire/messages/describe_quorum.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 static struct member *const voter = &cluster.members[0];
@@ -167,7 +168,7 @@ static void describe_quorum_matches_the_state(void **state)
     cluster_destroy(&cluster);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_restart_begins_the_next_epoch),

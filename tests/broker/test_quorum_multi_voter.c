@@ -2,6 +2,7 @@
  * divergence. */
 #include "common/wire/messages/describe_quorum.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 
@@ -428,7 +429,7 @@ static void observer_finds_successor_before_fetch_timeout(void **state)
     cluster_destroy(&cluster);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_elects_and_replicates),

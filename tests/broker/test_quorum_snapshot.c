@@ -2,6 +2,7 @@
 #include "broker/quorum/snapshot.h"
 #include "common/wire/messages/fetch_snapshot.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 #define SNAPSHOT_BYTES "metadata.log.max.record.bytes.between.snapshots="
 
@@ -494,7 +495,7 @@ static void fetch_snapshot_requests_are_validated(void **state)
     cluster_destroy(&cluster);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(file_names_follow_the_kafka_format),

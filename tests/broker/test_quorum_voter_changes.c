@@ -5,6 +5,7 @@
 #include "broker/quorum/peer_table.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 static struct voter_change *request;
@@ -600,7 +601,7 @@ static void fetching_records_does_not_restore_a_lost_vote(void **state)
     cluster_destroy(&cluster);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(voters_are_added_and_removed),

@@ -2,6 +2,7 @@
  * cluster must survive the loss of its first leader. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/quorum_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct cluster cluster;
 
@@ -220,7 +221,7 @@ static void new_cluster_tolerates_an_isolated_voter(void **state)
     assert_true(scenario_hits > 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node),

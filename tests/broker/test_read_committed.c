@@ -5,6 +5,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/txn_batches.h"
 
 enum { ABORTED = 1000, OPEN = 1001 };
@@ -132,7 +133,7 @@ static void test_unknown_last_stable_offset(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_read_committed),

@@ -2,6 +2,7 @@
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static void a_running_broker_deletes_no_replica_for_recovered_metadata(void **state)
 {
@@ -26,7 +27,7 @@ static void a_running_broker_deletes_no_replica_for_recovered_metadata(void **st
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_running_broker_deletes_no_replica_for_recovered_metadata)};

@@ -13,6 +13,7 @@
 #include "common/wire/messages/topic_record.h"
 #include "tests/broker/fake_voters.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SHORT_MS = 200 };
 
@@ -624,7 +625,7 @@ static void test_controller_registers_after_restart(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_registration_fields),

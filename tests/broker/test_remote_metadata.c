@@ -8,6 +8,7 @@
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 #define TOPIC      REMOTE_LOG_METADATA_TOPIC
@@ -624,7 +625,7 @@ static void too_few_brokers_are_reported(void **state)
 
 #define ON_ONE_BROKER(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         ON_ONE_BROKER(records_and_partitions_are_those_of_kafka),

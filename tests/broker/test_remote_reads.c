@@ -10,6 +10,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/txn_batches.h"
 
 enum { PARTITIONS_MAX = 48, LARGE_BATCH_BYTES = 20000, LARGE_SEGMENT_BATCHES = 10 };
@@ -728,7 +729,7 @@ static void a_failed_read_ahead_is_not_reported_after_the_store_has_recovered(vo
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_failed_read_ahead_is_not_reported_after_the_store_has_recovered),

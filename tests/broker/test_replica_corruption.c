@@ -9,6 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/replica_access.h"
+#include "tests/support/test_main.h"
 
 enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70 };
 
@@ -1230,7 +1231,7 @@ static void test_unknown_epoch_is_not_guessed(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_corruption_found_at_startup),

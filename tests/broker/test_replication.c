@@ -8,6 +8,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { BROKERS = 3, CONTROLLER = 4, PARTITIONS = 2, SESSION_MS = 3000, LAG_MS = 1000 };
 enum { FETCH_WAIT_MS = 500, NO_RESPONSE = -2 };
@@ -587,7 +588,7 @@ static void test_follower_throttle(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_fetch_validation),

@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { PARTITIONS = 600, FOLLOWERS = THREE_BROKERS - 1 };
 
@@ -142,7 +143,7 @@ static void test_partitions_are_divided_over_the_fetchers(void **state UNUSED)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_partitions_do_not_touch_idle_ones),

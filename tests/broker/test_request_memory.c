@@ -6,6 +6,7 @@
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 /* The Produce requests of one principal get 375,000 bytes of this budget. */
 static const char *const BUDGET[] = {"queued.max.request.bytes=1600000", NULL};
@@ -301,7 +302,7 @@ static void unwritten_batches_count_towards_the_budget(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_trickling_request_ends_at_the_deadline),

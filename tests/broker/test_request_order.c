@@ -10,6 +10,7 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { STALL_MS = 2000 };
 
@@ -274,7 +275,7 @@ static void a_heartbeat_does_not_wait_for_a_commit(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(list_offsets_sees_the_record_that_ended_a_fetch),

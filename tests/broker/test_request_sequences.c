@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "tests/broker/generated_requests.h"
+#include "tests/support/test_main.h"
 
 enum { BROKER_SIZE = 3, STEPS = 300, FOCUS_APIS = 8 };
 
@@ -129,7 +130,7 @@ static void test_random_sequences(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_sequences)};
     if (argc == 3) {

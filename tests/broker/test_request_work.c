@@ -24,6 +24,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "tests/broker/generated_requests.h"
+#include "tests/support/test_main.h"
 
 enum { SIZES = 3, RESPONSE_WAIT_MS = 2000, SETTLE_MS = 50, NAME_BYTES = 256 };
 
@@ -339,7 +340,7 @@ static void test_work_is_not_quadratic(void **state)
     assert_int_equal(failures, 0);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_work_is_not_quadratic)};
     worker.pattern = argc > 1 ? argv[1] : "*";

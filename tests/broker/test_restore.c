@@ -25,6 +25,7 @@
 #include "common/wire/restore.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, END = 4 * SEGMENT };
 
@@ -1464,7 +1465,7 @@ static void test_obeys_tenant_policies(void **state)
     send_restore(KAFKA_POLICY_VIOLATION);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),

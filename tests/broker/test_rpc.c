@@ -6,6 +6,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct nodes *nodes;
 static struct broker *sender; /* Broker 1. */
@@ -288,7 +289,7 @@ static void only_the_latest_failures_are_kept(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(entry_is_retried_until_its_deadline),

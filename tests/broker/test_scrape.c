@@ -11,6 +11,7 @@
 #include "common/wire/messages/initialize_share_group_state.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/test_main.h"
 
 enum { PARTITIONS = 200, GROUPS = 4 };
 
@@ -398,7 +399,7 @@ static void test_alerts_exceed_the_budgets(void **state)
     stop_fixture(&f, &samples);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_between_slices),

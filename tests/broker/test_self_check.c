@@ -8,6 +8,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/messages/produce.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { MINUTE_MS = 60000 };
 
@@ -229,7 +230,7 @@ static void test_waiting_compaction(UNUSED void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_gauges_and_counters), cmocka_unit_test(test_lasting_slowness),

@@ -22,6 +22,7 @@
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };
 
@@ -1270,7 +1271,7 @@ static void test_relief_does_not_count_on_stalled_reassignments(void **state)
     AWAIT(replicas_on(2) > 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_rebuilds_in_the_same_rack_after_the_delay, stop),

@@ -21,6 +21,7 @@
 #include "common/wire/messages/register_broker_record.h"
 #include "common/wire/messages/unregister_broker_record.h"
 #include "tests/broker/node_fixture.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 
 enum { BROKERS = 3, CONTROLLER = 4, OLD_BROKER = 9, HEARTBEAT_MS = 500 };
@@ -578,7 +579,7 @@ static void test_producers_do_not_wait_for_a_move(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_mixed_cluster),

@@ -5,6 +5,7 @@
  * measures the same on real sockets and file systems. */
 #include "common/wire/messages/create_topics.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { WAIT_MS = 50, WARM_UP_WAITS = 10, MEASURED_WAITS = 40, NEGLIGIBLE_US = 10 };
 enum { LEADER = 1, PRODUCE_VERSION = 9, PRODUCERS_MAX = 24 };
@@ -275,7 +276,7 @@ static void test_three_partitions_sync_as_fast_as_one(void **state)
     assert_waits_at_most(&three, mean_waits(&one) + 0.5);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lone_record_takes_one_round_trip),

@@ -4,6 +4,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/alter_policies.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { RETENTION_MS = 200000, DELAY_MS = 20000 };
 
@@ -312,7 +313,7 @@ static void space_is_taken_from_the_owner_that_holds_the_most(UNUSED void **stat
     assert_int_equal(audited_erasures, 5);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_redundant_stray_is_erased_after_the_delete_delay, stop),

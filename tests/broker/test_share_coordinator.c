@@ -8,6 +8,7 @@
 #include "common/wire/messages/find_coordinator.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 
 #define STATE_TOPIC "__share_group_state"
 
@@ -464,7 +465,7 @@ static void find_coordinator_checks_the_key(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(merging_keeps_the_highest_count_and_state_of_each_offset),

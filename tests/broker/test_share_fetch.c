@@ -8,6 +8,7 @@
 #include "common/wire/messages/share_acknowledge.h"
 #include "common/wire/messages/share_fetch.h"
 #include "tests/broker/share_consumer_fixture.h"
+#include "tests/support/test_main.h"
 
 static void test_start_offset_trails_by_one_write(void **state)
 {
@@ -608,7 +609,7 @@ static void test_error_of_an_abandoned_read_expires(void **state)
     share_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_error_of_an_abandoned_read_expires),

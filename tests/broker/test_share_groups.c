@@ -16,6 +16,7 @@
 #include "common/wire/messages/update_features.h"
 #include "common/wire/messages/write_share_group_state.h"
 #include "tests/broker/consumer_group_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { INTERVAL_MS = 1100 }; /* Longer than group.share.assignment.interval.ms. */
 
@@ -551,7 +552,7 @@ static void test_disabled_feature(void **state)
     group_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_members_join_and_leave),

@@ -17,6 +17,7 @@
 #include "common/wire/statistics.h"
 #include "tests/broker/consumer_group_fixture.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define AUTHORIZER "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -617,7 +618,7 @@ static void test_full_and_failed_directories(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reports_only_changes_to_each_console),

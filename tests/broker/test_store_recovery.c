@@ -11,6 +11,7 @@
 #include "console/cluster/stored_copies.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { OLD = 5, STORED = 15, BACKUP_MS = 5000, TIMEOUT_MS = 10000 };
 #define LAST_SEGMENT "/00000000000000000010-"
@@ -553,7 +554,7 @@ static void a_loss_is_recognized_after_the_descriptions_return(void **state UNUS
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start_cluster, end_cluster)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(a_stale_log_is_extended),

@@ -16,6 +16,7 @@
 #include "common/wire/messages/streams_group_topology_description_update.h"
 #include "common/wire/messages/update_features.h"
 #include "tests/broker/consumer_group_fixture.h"
+#include "tests/support/test_main.h"
 
 typedef struct streams_group_heartbeat_request request_t;
 typedef struct streams_group_heartbeat_response response_t;
@@ -822,7 +823,7 @@ static void test_memory_budget(void **state)
     group_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_initial_delay),

@@ -13,6 +13,7 @@
 #include "common/wire/messages/fetch.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, RECORDS = 3 * SEGMENT + 1 };
 /* The store's checksum changes with OVERWRITE, but not with FLIP. */
@@ -753,7 +754,7 @@ static void the_source_of_a_recovering_leader_rebuilds_lost_indexes(void **state
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes),

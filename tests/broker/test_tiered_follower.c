@@ -7,6 +7,7 @@
 #include "broker/tier/tier_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 #define TOPIC "tiered"
 
@@ -537,7 +538,7 @@ static void follower_joins_only_after_its_restart_at_the_log_start(void **state)
     three_brokers_free(c.t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(follower_continues_at_the_local_log_start),

@@ -3,6 +3,7 @@
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 #define TOPIC_METRIC(name) "kafka_server_brokertopicmetrics_" name
 
@@ -157,7 +158,7 @@ static void test_exposure(void **state)
     arena_free(&arena);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_exposure),
                                        cmocka_unit_test(test_sizes_and_an_outage)};

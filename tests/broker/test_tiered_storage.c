@@ -7,6 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT };
 
@@ -761,7 +762,7 @@ static void a_future_timestamp_delays_only_total_retention(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(copies_closed_segments_and_every_replica_deletes_its_own),

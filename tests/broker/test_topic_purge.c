@@ -11,6 +11,7 @@
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/unregister_broker.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 #define SECRET "a record to be erased"
 
@@ -333,7 +334,7 @@ static void a_listing_of_several_slices_has_each_purge_once(UNUSED void **state)
 
 #define TEST(name) cmocka_unit_test_teardown(name, stop)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(a_broker_that_missed_everything_erases_its_copy),

@@ -9,6 +9,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/update_features.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 static struct transactions *service_of(struct txn_fixture *f, const char *topic)
 {
@@ -366,7 +367,7 @@ static void test_marker_waits_for_committed_decision(void **state)
     txn_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_coordinator_resumes_markers),

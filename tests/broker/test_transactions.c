@@ -9,6 +9,7 @@
 #include "common/wire/messages/list_transactions.h"
 #include "common/wire/record_iterator.h"
 #include "tests/broker/transaction_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { LATEST = -1, MAX_TIMESTAMP = -3 };
 
@@ -373,7 +374,7 @@ static void test_one_change_of_a_transaction_per_request(void **state)
     txn_fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_end_txn),

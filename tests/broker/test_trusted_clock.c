@@ -4,6 +4,7 @@
 
 #include "broker/env/env.h"
 #include "broker/env/trusted_clock.h"
+#include "tests/support/test_main.h"
 
 #include <cmocka.h>
 
@@ -202,7 +203,7 @@ static void test_only_quick_steps_add_up(void **state)
     assert_int_equal(step_often(1000), JUMPED);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_comparisons),

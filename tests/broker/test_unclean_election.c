@@ -9,6 +9,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_for_leader_epoch.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 enum { COMMON = 3, LOST = 2 };
 static const int64_t old_end = COMMON + LOST; /* Position of a consumer that read every record. */
@@ -197,7 +198,7 @@ static void test_last_in_sync_dies(void **state)
     lose_last_in_sync(70000);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_last_in_sync_dies)};
     return cmocka_run_group_tests(tests, NULL, NULL);

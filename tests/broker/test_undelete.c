@@ -19,6 +19,7 @@
 #include "common/wire/messages/write_txn_markers.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/support/test_main.h"
 
 #define RETENTION  "deleted.topic.retention.ms"
 #define OFFSETS    "__consumer_offsets"
@@ -942,7 +943,7 @@ static void test_a_damaged_topic_id_survives_an_interrupted_undelete(void **stat
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),

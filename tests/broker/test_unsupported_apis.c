@@ -4,6 +4,7 @@
 #include "common/wire/messages/describe_acls.h"
 #include "common/wire/messages/sasl_handshake.h"
 #include "tests/broker/single_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 static void test_sasl(void **state)
 {
@@ -42,7 +43,7 @@ static void test_acls(void **state)
     one_broker_free(b);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_sasl), cmocka_unit_test(test_acls)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define LOG_DIR       "/data/a/__cluster_metadata-0"
 #define SEGMENT       LOG_DIR "/00000000000000000000.log"
@@ -264,7 +265,7 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     three_brokers_free(t);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(start_is_rejected_without_a_write),

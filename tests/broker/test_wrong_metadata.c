@@ -6,6 +6,7 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "tests/broker/three_broker_fixture.h"
+#include "tests/support/test_main.h"
 
 #define METADATA_LOG  "/meta/" QUORUM_TOPIC "-0"
 #define FIRST_SEGMENT METADATA_LOG "/00000000000000000000.log"
@@ -618,7 +619,7 @@ static void a_controller_recovers_after_truncating_its_own_log(UNUSED void **sta
     recover_and_start();
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(old_metadata_erases_no_held_replica, stop),

@@ -112,10 +112,10 @@ def check_shell(tree):
 def check_tests_are_built(tree):
     for path in tree.files:
         match = re.fullmatch(r"(tests/.*/)test_(\w+)\.c", path)
-        if match:
+        if match and match[1] != "tests/support/":
             lists = match[1] + "CMakeLists.txt"
-            if lists not in tree.files or not re.search(match[2] + r"\b|GLOB ", tree.text(lists)):
-                yield Finding("unbuilt-test", path, 1, "no target builds this test", "add it to " + lists)
+            if lists not in tree.files or not re.search(r"\bunit_tests\(", tree.text(lists)):
+                yield Finding("unbuilt-test", path, 1, "no target builds this test", "call unit_tests() in " + lists)
 
 
 CHECKS = [check_top_level, check_lines, check_file_length, check_function_length, check_extern,

@@ -109,10 +109,10 @@ class LintTest(unittest.TestCase):
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "contents"], [("guide.md", 6)])
 
     def test_unbuilt_test(self):
-        self.write("tests/unit/CMakeLists.txt", "unit_test(test_built SOURCES test_built.c)\n")
+        self.write("tests/unit/CMakeLists.txt", "unit_tests(built_tests)\n")
         self.write("tests/unit/test_built.c", "int built;\n")
-        self.write("tests/unit/test_forgotten.c", "int forgotten;\n")
-        self.expect(("unbuilt-test", "tests/unit/test_forgotten.c", 1))
+        self.write("tests/unit/new/test_forgotten.c", "int forgotten;\n")
+        self.expect(("unbuilt-test", "tests/unit/new/test_forgotten.c", 1))
 
     def test_parent_include(self):
         self.add("broker/high/high.c", '#include "../side/side.h"\n')

@@ -149,7 +149,9 @@ class Build:
         commands = self.run('ninja', '-t', 'commands', target)
         link = shlex.split(next(part for part in commands.splitlines()[-1].split(' && ') if ' -o ' in part))
         link = [word for word in link if not word.startswith('-Wl,--dependency-file')]
-        return self.directory / link[link.index('-o') + 1], link, re.findall(r' -o (\S+\.o) ', commands)
+        program = self.directory / link[link.index('-o') + 1]
+        # A test is a symbolic link to the program of its module, which selects the test by that name.
+        return program.with_name(target), link, re.findall(r' -o (\S+\.o) ', commands)
 
     def dependents(self, objects, name):
         """Returns the objects that are compiled from a source file or include a header."""

@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/test_main.h"
 
 enum { SEEDS = 200, BIG = 3 * 4096 + 100 };
 
@@ -471,7 +472,7 @@ static void same_seed_same_hash(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(synced_bytes_survive_and_others_may_not),

@@ -8,6 +8,7 @@
 
 #include "common/base/mem.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/test_main.h"
 
 struct fixture {
     struct sim *sim;
@@ -292,7 +293,7 @@ static void stalled_node_runs_no_events(void **state)
     close_fixture(s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kill_resets_and_refuses_connections),

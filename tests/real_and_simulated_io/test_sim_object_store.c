@@ -7,6 +7,7 @@
 
 #include "broker/env/object_store.h"
 #include "tests/sim/env/sim_object_store.h"
+#include "tests/support/test_main.h"
 
 enum { SEEDS = 40 };
 
@@ -97,7 +98,7 @@ static void a_hang_lasts_until_it_is_removed_or_cancelled(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crash_leaves_an_object_an_upload_or_nothing),

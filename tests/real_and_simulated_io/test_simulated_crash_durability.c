@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "tests/real_and_simulated_io/echo_server.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/test_main.h"
 
 enum { CLIENTS = 2, PORT = 9092 };
 static const char *const path = "/data/echo.log";
@@ -209,7 +210,7 @@ static void runs_are_deterministic(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_file_operation_is_survived),

@@ -15,6 +15,7 @@
 #include "broker/os/os_internal.h"
 
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 enum call { OPEN, PREAD, PWRITEV, FDATASYNC, FTRUNCATE, CALLS };
 
@@ -267,7 +268,7 @@ static void test_open_and_truncate_errors(void **state)
     fixture_close(&w);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_short_reads_and_writes),   cmocka_unit_test(test_writes_fail),

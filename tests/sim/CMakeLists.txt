@@ -26,7 +26,7 @@ program(sim
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response)
 
-unit_test(test_remote_loss SOURCES test_remote_loss.c checkers/remote_loss.c USES base)
+unit_tests(sim_tests SOURCES checkers/remote_loss.c USES base)
 
 # run_seeds.sh runs many more seeds from the release build.
 add_test(NAME sim_short COMMAND sim --seed 1 --count 4)

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "tests/sim/checkers/remote_loss.h"
+#include "tests/support/test_main.h"
 
 /* The damaged segment has the offsets 0 to 23, and no intact segment has any of them. The leader
  * has none locally. If evident_offset is 18, a silently damaged segment has the offsets 0 to 17. */
@@ -61,7 +62,7 @@ static void test_losses(UNUSED void **state)
     assert_int_equal(failures, 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_losses)};
     return cmocka_run_group_tests(tests, NULL, NULL);

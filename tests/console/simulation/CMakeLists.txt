@@ -3,8 +3,8 @@ set(wrapped clock_ms uv_now uv_hrtime uv_metrics_idle_time uv_timer_start uv_tim
 list(TRANSFORM wrapped PREPEND -Wl,--wrap=)
 add_library(console_environment INTERFACE)
 target_link_libraries(console_environment INTERFACE PkgConfig::LIBUV ${wrapped})
-unit_test(test_console_verdicts
-  SOURCES test_console_verdicts.c environment.c responses.c world.c
+unit_tests(test_console_verdicts
+  SOURCES environment.c responses.c world.c
   USES console_app console_cluster console_model console_mock test_rng wire base
   LINKS console_environment)
 set_tests_properties(test_console_verdicts PROPERTIES TIMEOUT 600)

@@ -19,6 +19,7 @@
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/freshness.h"
 #include "tests/console/simulation/environment.h"
+#include "tests/support/test_main.h"
 
 enum {
     BROKER_LIMIT_MS = 15000,
@@ -393,7 +394,7 @@ static void test_slow_group_of_a_restarting_coordinator_is_not_ok(void **state)
     assert_int_equal(totals.false_oks, 0);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_seeded_incidents),

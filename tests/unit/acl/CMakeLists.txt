@@ -1,1 +1,1 @@
-unit_test(test_acl SOURCES test_acl.c USES acl)
+unit_tests(acl_tests USES acl)

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/acl/acl_index.h"
+#include "tests/support/test_main.h"
 
 static void test_networks(void **state)
 {
@@ -95,7 +96,7 @@ static void test_any_resource(void **state)
     acl_index_free(index);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_networks),
                                        cmocka_unit_test(test_decisions),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/api/fetch_progress.h"
+#include "tests/support/test_main.h"
 
 enum { WINDOW_BYTES = 1000, RESPONSE_BYTES = 100 };
 
@@ -108,7 +109,7 @@ static void small_responses_wait_for_an_acknowledgement(void **state UNUSED)
     fetch_progress_reset(&progress, &window, 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_change_the_state),

@@ -12,6 +12,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/test_main.h"
 
 static const struct env env;
 
@@ -130,7 +131,7 @@ static void test_verified_range_ends_before_a_corrupt_batch(void **state)
     bytes_free(&batches);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_work_is_proportional_to_the_request),

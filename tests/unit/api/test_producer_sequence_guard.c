@@ -8,6 +8,7 @@
 #include "broker/api/handlers.h"
 
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 
 static struct sequence_guard_key key_of(int64_t producer_id)
 {
@@ -112,7 +113,7 @@ static void test_repeats_error_until_all_are_retried(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_blocks_later_sequences),

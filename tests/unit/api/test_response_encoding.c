@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/request_response.h"
+#include "tests/support/test_main.h"
 
 enum { RANGES_MAX = 2, RANGE_BYTES = 1 << 30 };
 
@@ -79,7 +80,7 @@ static void test_oversized_response_closes_connection(void **state)
     assert_int_equal(server.dropped, 1);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_oversized_response_closes_connection)};
     return cmocka_run_group_tests(tests, NULL, NULL);

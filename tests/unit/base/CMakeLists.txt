@@ -1,7 +1,1 @@
-unit_test(test_base SOURCES test_base.c USES base)
-unit_test(test_ini SOURCES test_ini.c USES base)
-unit_test(test_ini_merge SOURCES test_ini_merge.c USES base)
-unit_test(test_manpage_generator SOURCES test_manpage_generator.c USES base)
-unit_test(test_config SOURCES test_config.c USES base)
-unit_test(test_mem_cache SOURCES test_mem_cache.c USES base)
-unit_test(test_token_bucket SOURCES test_token_bucket.c USES base)
+unit_tests(base_tests USES base)

@@ -19,6 +19,7 @@
 #include "common/base/logger.h"
 #include "common/base/utf8.h"
 #include "common/base/uuid.h"
+#include "tests/support/test_main.h"
 
 static void arena_gives_zeroed_aligned_memory(void **state)
 {
@@ -274,7 +275,7 @@ static void test_utf8_is_plain_checks_every_byte(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_utf8_is_plain_checks_every_byte),

@@ -1,4 +1,5 @@
 #include "common/base/config.h"
+#include "tests/support/test_main.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -183,7 +184,7 @@ static void dynamic_overrides_take_precedence(void **state)
     assert_string_equal(settings_string(f->s, "text"), "t");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(defaults, setup, teardown),

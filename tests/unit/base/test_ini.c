@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
+#include "tests/support/test_main.h"
 
 /* In these tests, keys that start with "list" are lists. */
 static bool is_list(void *ctx, const char *key)
@@ -122,7 +123,7 @@ static void long_lines(void **state)
     assert_non_null(strstr(text.text, "f.ini:1: the line contains a NUL byte"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(good_files),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/ini_merge.h"
+#include "tests/support/test_main.h"
 
 static void merges(void **state UNUSED)
 {
@@ -29,7 +30,7 @@ static void merges(void **state UNUSED)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(merges)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/manpage_generator.h"
+#include "tests/support/test_main.h"
 
 static void assert_page(struct bytes *page, const char *expected)
 {
@@ -38,7 +39,7 @@ static void test_roff_escaping(void **state)
     assert_page(&page, ".PP\n\\&.SH no heading\n.PP\n\\&'quoted and \\efBnot bold\n.PP\n\n");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_page_structure),

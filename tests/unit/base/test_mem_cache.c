@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "common/base/mem_cache.h"
+#include "tests/support/test_main.h"
 
 /* glibc keeps up to seven blocks of each size below about 1 KiB, and counts them as used. */
 enum { LIMIT_BYTES = 4 << 20, BLOCKS = 10000, GLIBC_CACHE_BYTES = 256 << 10 };
@@ -127,7 +128,7 @@ static void test_a_second_free_or_a_write_after_free_ends_the_process(void **sta
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_cache_is_bounded_and_can_be_trimmed),

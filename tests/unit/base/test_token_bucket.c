@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/token_bucket.h"
+#include "tests/support/test_main.h"
 
 static void test_waits(void **state)
 {
@@ -65,7 +66,7 @@ static void test_average_rate(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_waits),
                                        cmocka_unit_test(test_average_rate)};

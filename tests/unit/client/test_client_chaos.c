@@ -7,6 +7,7 @@
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/find_coordinator.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 enum { SEEDS = 300, STEPS = 150, LIMIT_MS = 3000, SLACK_MS = 1 };
@@ -187,7 +188,7 @@ static void every_request_completes_once_under_faults(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_request_completes_once_under_faults),

@@ -3,6 +3,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/client/cluster_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void connects_only_on_demand(void **state)
@@ -404,7 +405,7 @@ static void bootstrap_lists_are_validated(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_next_client_starts_at_the_server_that_responded),

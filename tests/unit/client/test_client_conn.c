@@ -3,6 +3,7 @@
 
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/produce.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/conn_fixture.h"
 
 static void responses_match_requests_in_order(void **state)
@@ -240,7 +241,7 @@ static void free_runs_no_callbacks(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, conn_setup, conn_teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(responses_match_requests_in_order),

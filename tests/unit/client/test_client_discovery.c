@@ -6,6 +6,7 @@
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/find_coordinator.h"
 #include "common/wire/messages/metadata.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void a_broker_is_found_by_metadata(void **state)
@@ -484,7 +485,7 @@ static void test_any_broker_has_the_newest_metadata(void **state)
     assert_true(second.responded);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_any_broker_has_the_newest_metadata, fixture_setup,

@@ -4,6 +4,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void respond_with_controllers(struct cluster_fixture *fx, const char *name)
@@ -91,7 +92,7 @@ static void unreachable_advertised_address_is_reported(void **state)
         "such name");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(controllers_are_discovered, fixture_setup,

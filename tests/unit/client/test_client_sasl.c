@@ -7,6 +7,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/sasl_authenticate.h"
 #include "common/wire/messages/sasl_handshake.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/cluster_fixture.h"
 #include "tests/unit/client/conn_fixture.h"
 
@@ -296,7 +297,7 @@ static void authentication_failure_backs_off(void **state)
     assert_int_equal(live_sessions, 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(connection_is_ready_after_authentication, setup, teardown),

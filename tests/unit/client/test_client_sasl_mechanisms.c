@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/client/sasl_client.h"
+#include "tests/support/test_main.h"
 
 /* Produces the client nonce of the RFC 7677 example, rOprNGfwEbeRWgbNEkqO in base64. */
 static void fixed_nonce(void *ctx, uint8_t *to, size_t size)
@@ -218,7 +219,7 @@ static void oauthbearer_sends_the_current_token(void **state)
     client_credentials_free(l);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(oauthbearer_sends_the_current_token),

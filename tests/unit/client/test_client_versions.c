@@ -7,6 +7,7 @@
 #include "common/wire/messages/find_coordinator.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/messages/metadata.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/client/conn_fixture.h"
 
 static void the_handshake_goes_first_at_our_highest_version(void **state)
@@ -241,7 +242,7 @@ static void a_body_can_be_made_once_the_version_is_known(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, conn_setup, conn_teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(the_handshake_goes_first_at_our_highest_version),

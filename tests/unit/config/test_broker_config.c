@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/config/cordoned_dirs.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
 /* Applies a NULL-terminated list of assignments, then validates the configuration. */
@@ -328,7 +329,7 @@ static void test_relative_log_dirs_become_absolute(void **state)
     broker_settings_free(bs);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults),

@@ -9,6 +9,7 @@
 
 #include "broker/config/print_config.h"
 #include "broker/config/sasl_config.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
 #define LIST(...) ((const char *[]){__VA_ARGS__, NULL})
@@ -380,7 +381,7 @@ static void different_defaults_are_explained(void **state)
     assert_printed(LIST("\nlog.dirs=/m ", "CONTROLLER://node.example:1 "));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(properties_tolerate_unknown_and_repeated_keys),

@@ -1,4 +1,5 @@
 #include "broker/config/endpoints.h"
+#include "tests/support/test_main.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -113,7 +114,7 @@ static void voters(void **state)
     assert_string_equal(text.text, "voter 1 is given twice");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(host_and_port),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/iso_duration.h"
+#include "tests/support/test_main.h"
 
 /* `ctx` is an array of names and values that ends with NULL. */
 static const char *override_of(void *ctx, const char *name)
@@ -121,7 +122,7 @@ static void durations_follow_java(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(overrides_are_validated),

@@ -7,6 +7,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/security/ssl_principal_mapper.h"
+#include "tests/support/test_main.h"
 
 /* The expected results come from running SslPrincipalMapper of Apache Kafka 4.4.0. */
 static void mapping_rules_match_kafka(void **state)
@@ -70,7 +71,7 @@ static void the_longest_prefix_applies(void **state)
     broker_settings_free(bs);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(mapping_rules_match_kafka),

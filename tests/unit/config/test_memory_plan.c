@@ -10,6 +10,7 @@
 
 #include "broker/config/disk_threads.h"
 #include "broker/config/memory_plan.h"
+#include "tests/support/test_main.h"
 
 #define MIB(count) ((int64_t)(count) << 20)
 #define TIERING                                                                                    \
@@ -183,7 +184,7 @@ static void fetchers_share_the_memory_of_replication(void **state UNUSED)
     assert_int_equal(memory_plan_replica_fetchers(bs), 16);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_machines_keep_the_defaults),

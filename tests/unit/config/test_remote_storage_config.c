@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/config/remote_storage_config.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
 #define ENABLED "log.dirs=/data\nremote.log.storage.system.enable=true\n"
@@ -118,7 +119,7 @@ static void errors_name_the_setting_and_the_remedy(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_a_file_of_the_plug_in),

@@ -11,6 +11,7 @@
 
 #include "broker/config/kerberos_rules.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
 #define PLAIN "x.PlainLoginModule required "
@@ -165,7 +166,7 @@ static void kerberos_principals_are_mapped(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_passwords_may_exceed_a_protocol_string),

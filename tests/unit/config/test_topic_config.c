@@ -1,4 +1,5 @@
 #include "broker/config/broker_config.h"
+#include "tests/support/test_main.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -259,7 +260,7 @@ static void describes_values_and_sources(void **state)
     broker_settings_free(bs);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_match_kafka_except_flush),

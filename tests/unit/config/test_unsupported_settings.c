@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/config/load_fixture.h"
 
 static enum err check_file(const char *file, struct err_text *text)
@@ -110,7 +111,7 @@ static void quick_start_values_are_accepted(void **state)
         ERR_NONE);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unsupported_values_are_rejected),

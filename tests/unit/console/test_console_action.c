@@ -14,6 +14,7 @@
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/term/key_bindings.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {
@@ -564,7 +565,7 @@ static void test_request_and_responses(void **state)
     assert_string_equal(last_response.why, "gone");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_preview_shows_cluster_and_leaders),

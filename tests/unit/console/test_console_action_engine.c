@@ -12,6 +12,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/kinds.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -267,7 +268,7 @@ static void test_kafka_command_is_never_shortened(void **state)
     mem_free(command);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_query_runs_before_each_decision, set_up, tear_down),

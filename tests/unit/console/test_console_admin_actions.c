@@ -20,6 +20,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
 
@@ -592,7 +593,7 @@ static void test_config_undo(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_invalid_commands, teardown),

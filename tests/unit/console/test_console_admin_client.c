@@ -12,6 +12,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "console/cluster/admin_client.h"
 #include "tests/console/mock/mock.h"
+#include "tests/support/test_main.h"
 
 static uv_loop_t loop;
 static struct admin_client *client;
@@ -153,7 +154,7 @@ static void test_coordinator_lookup_per_request(void **state)
     teardown(NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_read_only_rejects_writes, setup, teardown),

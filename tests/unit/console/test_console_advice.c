@@ -12,6 +12,7 @@
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -221,7 +222,7 @@ static void test_fill_reports_uneven_leaders(void **state)
     assert_true(panel_contains(&action, "barnabas cluster balance-leaders"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commands_can_be_pasted),

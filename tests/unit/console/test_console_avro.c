@@ -9,6 +9,7 @@
 #include "console/records/avro_schema.h"
 
 #include "console/records/avro_json.h"
+#include "tests/support/test_main.h"
 
 /* The texts of these tests have ' for ". */
 static const char *quoted(struct arena *arena, const char *text)
@@ -164,7 +165,7 @@ static void test_limits(void **state)
     assert_decoded("{'type':'array','items':'null'}", "80802000", "the decoded data is too large");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_logical_types),

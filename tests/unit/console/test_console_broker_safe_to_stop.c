@@ -9,6 +9,7 @@
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/draft.h"
 #include "console/term/screen.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "console/model/snapshot/freshness.h"
@@ -255,7 +256,7 @@ static int run(const char *name)
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -19,6 +19,7 @@
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/recording/codec.h"
+#include "tests/support/test_main.h"
 
 enum { BROKERS = 3, START_MS = 1000000 };
 
@@ -394,7 +395,7 @@ static void test_a_forgotten_maintenance_mark_is_a_notice(UNUSED void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_mostly_frozen_broker_is_one_steady_warning),

@@ -16,6 +16,7 @@
 #include "console/model/recording/redact.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -375,7 +376,7 @@ static int run(const char *name)
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "console/cluster/config/cluster_context.h"
+#include "tests/support/test_main.h"
 
 static char folder[64];
 static struct target options;
@@ -132,7 +133,7 @@ static void test_invalid_file_is_reported(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_without_a_file, setup, teardown),

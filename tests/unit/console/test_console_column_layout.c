@@ -8,6 +8,7 @@
 #include "console/term/table.h"
 
 #include "console/term/column_layout.h"
+#include "tests/support/test_main.h"
 
 static const struct column columns[] = {
     {"name", 8, 0, TEXT_LEFT, 0, .value = NULL},
@@ -60,7 +61,7 @@ static void test_hidden_column_width_is_redistributed(void **state)
     expect(laid_out(20, 4, 12, 16), 8, 0, 6);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_spare_width_avoids_truncation),

@@ -13,6 +13,7 @@
 #include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
 #include "console/model/health/health_conditions.h"
+#include "tests/support/test_main.h"
 
 enum { LINE_COLUMNS = 130, ROW_COUNT = MODEL_REASON_COUNT - 1 };
 
@@ -170,7 +171,7 @@ static void test_runbook_is_current(UNUSED void **state)
     expect_generated(SOURCE_DIR "/broker/docs/monitoring.md", "health_conditions.c. -->\n", &out);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_are_complete),

@@ -11,6 +11,7 @@
 #include "common/wire/messages/metadata.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 
 static void set_topic(struct model *m, uint64_t id, int64_t now_ms)
 {
@@ -159,7 +160,7 @@ static void test_config_memory_is_linear(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recreated_topic_forgets_configs),

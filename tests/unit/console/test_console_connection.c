@@ -15,6 +15,7 @@
 #include "common/base/properties.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/connection_options.h"
+#include "tests/support/test_main.h"
 
 static char folder[64];
 static struct err_text why;
@@ -278,7 +279,7 @@ static void test_address_mapping_and_proxy(void **state)
     assert_connects_to(NULL, "127.0.0.1", 7, "127.0.0.1:7:");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_properties_are_read_as_java_does),

@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "console/model/text/connector_secrets.h"
+#include "tests/support/test_main.h"
 
 #define RANDOM           "f4k3F4K3f4k3F4K3f4k3F4K3"
 #define PEM(label, body) "-----BEGIN " label "-----" body "-----END " label "-----"
@@ -147,7 +148,7 @@ static void test_masks_whole_message_with_too_many_secrets(UNUSED void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_masks_values), cmocka_unit_test(test_classifies_settings),

@@ -16,6 +16,7 @@
 #include "console/model/text/gaps.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
+#include "tests/support/test_main.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };
 
@@ -323,7 +324,7 @@ static void test_skip_waits_for_every_replica(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_health),

@@ -13,6 +13,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {
@@ -330,7 +331,7 @@ static void test_elections_are_resumed(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_topic_and_broker_filters),

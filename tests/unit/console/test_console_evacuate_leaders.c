@@ -16,6 +16,7 @@
 #include "console/actions/kinds/replica_logs.h"
 #include "console/app/command_table.h"
 #include "console/ui/ui.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -552,7 +553,7 @@ static void test_quit_warns_about_running_action(void **state)
     ui_free(&ui);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_preview, setup, teardown),

@@ -12,6 +12,7 @@
 #include "console/model/snapshot/registry.h"
 #include "console/model/text/summary_fields.h"
 #include "console/ui/views/view.h"
+#include "tests/support/test_main.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {
     [UNIT_TEXT] = "text",
@@ -169,7 +170,7 @@ static void test_every_column_has_a_source(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_json_reference_is_current),

@@ -12,6 +12,7 @@
 #include "console/model/snapshot/timeline.h"
 #include "console/model/text/name_match.h"
 #include "console/term/screen.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
 static void press(int key)
@@ -341,7 +342,7 @@ static int run(const char *name)
     return applies ? cmocka_run_group_tests_name(name, tests, NULL, NULL) : 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

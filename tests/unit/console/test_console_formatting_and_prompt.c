@@ -16,6 +16,7 @@
 #include "console/model/text/meter.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_text_is_sanitized(void **state)
@@ -330,7 +331,7 @@ static void test_csv_holds_numbers_in_full(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_csv_quoting),

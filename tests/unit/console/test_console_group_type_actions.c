@@ -13,6 +13,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/partition_requests.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 
 static struct action action;
@@ -146,7 +147,7 @@ static void test_equivalent_commands(void **state)
     assert_true(panel_contains(&action, "Its internal topics stay"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_share_reset_sends_an_unchanged_offset, teardown),

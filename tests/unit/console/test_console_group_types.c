@@ -21,6 +21,7 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "console/model/snapshot/topology.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -408,7 +409,7 @@ static int run_screens(const char *name)
     return cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tasks, start, stop),

@@ -20,6 +20,7 @@
 #include "console/model/snapshot/healing.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -370,7 +371,7 @@ static int run(const char *name)
     return cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
@@ -495,7 +496,7 @@ static void test_internal_topics_with_too_few_replicas(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_model_order_and_search),

@@ -10,6 +10,7 @@
 
 #include "common/sasl/scram.h"
 #include "console/cluster/config/iam_login.h"
+#include "tests/support/test_main.h"
 
 static const char HOST[] = "b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com";
 static const struct credentials PERMANENT = {"AKIA", "secret/+AKIA", .session_token = ""};
@@ -53,7 +54,7 @@ static void oauthbearer_matches_the_python_signer(UNUSED void **state)
            "6ab61ca0a8946016dd96f8e789572ec84109a4102fac27f95fae8006b840fb43");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(aws_msk_iam_matches_the_java_library),

@@ -20,6 +20,7 @@
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"
 #include "console/ui/commands.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "common/base/utf8.h"
@@ -636,7 +637,7 @@ static void test_group_id_with_nul_round_trips(void **state)
     journal_entry_free(r);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_plan_is_written_before_sending, setup, teardown),

@@ -8,6 +8,7 @@
 #include "console/cluster/config/client_config.h"
 #include "console/base/text_format.h"
 #include "console/records/jq_filter.h"
+#include "tests/support/test_main.h"
 
 /* `expected` is "match", "no match", the projection or the error, followed by any warning. */
 static void assert_next(struct jq_filter *f, const char *expected)
@@ -166,7 +167,7 @@ static void test_a_limit_fails_only_its_record(void **state)
                  "the expression exceeded its 1 MiB of output; raise jq.output.mib in console.ini");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_input_object),

@@ -11,6 +11,7 @@
 
 #include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/offsets_csv.h"
+#include "tests/support/test_main.h"
 
 enum { CSV = -1 };
 
@@ -89,7 +90,7 @@ static void csv_has_two_forms(void **state)
     check(CSV, "\n", "contains no offsets");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(json_entries_keep_their_lines),

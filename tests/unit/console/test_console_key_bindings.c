@@ -10,6 +10,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { ROWS = 24 };
@@ -493,7 +494,7 @@ static void test_long_group_id_is_not_truncated(void **state)
     row_selection_clear(&marks);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_marked_rows, start, stop),

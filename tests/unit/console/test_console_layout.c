@@ -8,6 +8,7 @@
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/lag_history.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
 static void show_draft(struct model *draft)
@@ -124,7 +125,7 @@ static void test_the_help_is_short_and_leads_to_every_entry(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_BROKERS);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_brokers_have_a_rack_and_a_replica_count, start, stop),

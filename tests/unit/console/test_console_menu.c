@@ -18,6 +18,7 @@
 #include "console/ui/row_actions.h"
 #include "console/ui/ui_internal.h"
 #include "tests/console/driver/headless_screen.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
 enum { MAX_ROWS = 512 };
@@ -341,7 +342,7 @@ static void test_a_name_is_never_an_option(UNUSED void **state)
     assert_string_equal(ui.action.spec.group, "--dry-run 'x");
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
     const struct CMUnitTest tables[] = {

@@ -11,6 +11,7 @@
 #include "broker/controller/controller.h"
 #include "common/wire/messages/describe_configs.h"
 #include "console/migration/rules.h"
+#include "tests/support/test_main.h"
 
 /* Evaluates a NULL-terminated list of KEY=VALUE configs. */
 static enum migration_severity evaluate(int8_t type, int8_t source, const char *const *assignments)
@@ -197,7 +198,7 @@ static void test_feature_levels(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_setting),

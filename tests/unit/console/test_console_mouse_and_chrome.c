@@ -6,6 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -249,7 +250,7 @@ static void test_display_commands(void **state)
     assert_false(ui.display.no_mouse);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_every_tab_has_a_name_and_responds_to_a_click, start,

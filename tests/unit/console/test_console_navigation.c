@@ -10,6 +10,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/view.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -276,7 +277,7 @@ static int run(const char *name)
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -7,6 +7,7 @@
 #include "console/app/commands.h"
 #include "console/app/options.h"
 #include "console/base/units.h"
+#include "tests/support/test_main.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -347,7 +348,7 @@ static void test_units(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_negative_numbers_are_operands),

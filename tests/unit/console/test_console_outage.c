@@ -22,6 +22,7 @@
 #include "console/model/text/causes.h"
 #include "console/model/text/outage_text.h"
 #include "console/restart/restart_command.h"
+#include "tests/support/test_main.h"
 
 enum { NOW_MS = 1000000 };
 
@@ -440,7 +441,7 @@ static void test_a_host_name_is_never_parsed_by_the_shell(void **state)
     assert_int_equal(run_for_host("exit {id}", NULL), 7);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_effects_and_remedies),

@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "console/records/partitioner.h"
+#include "tests/support/test_main.h"
 
 /* The partitions, of 1,000, that real clients chose. murmur2: kafka-clients 4.4.0 and librdkafka
  * 2.0.2. crc32 and fnv1a: librdkafka 2.0.2 and Sarama 1.45.2. fnv1a-masked: Sarama 1.45.2. */
@@ -106,7 +107,7 @@ static void test_choice(UNUSED void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_hashes_match_the_clients),
                                        cmocka_unit_test(test_choice)};

@@ -9,6 +9,7 @@
 #include "console/model/derive.h"
 #include "console/model/prediction/planning.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 
@@ -252,7 +253,7 @@ static void test_100000_partitions(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_broker_gets_a_share_of_each_topic),

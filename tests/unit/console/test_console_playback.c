@@ -12,6 +12,7 @@
 #include "console/model/derive.h"
 #include "console/model/recording/recording.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 /* The test records 30 polls, 10 s apart, which is five minutes of history. */
@@ -129,7 +130,7 @@ static void test_replay(void **state)
     assert_non_null(strstr(ui.message, "the recording ends here"));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_every_press_counts, start, stop),

@@ -23,6 +23,7 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/model/snapshot/field_value.h"
 #include "console/model/snapshot/totals.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/fake_cluster.h"
 
 struct run {
@@ -902,7 +903,7 @@ static void test_standard_apis(void **state)
     end(&r);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_followers_are_sampled_after_leaders, setup, teardown),

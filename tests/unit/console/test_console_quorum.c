@@ -10,6 +10,7 @@
 #include "console/model/health/health.h"
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 
 /* Applies a DescribeQuorum response with three voters' last fetch times (-1 for never). */
 static void set_quorum(struct model *m, int32_t leader, const int64_t fetch_ms[3], int64_t now_ms)
@@ -87,7 +88,7 @@ static void test_clock_moves_backwards(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_clock_moves_backwards),

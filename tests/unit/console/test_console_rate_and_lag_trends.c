@@ -13,6 +13,7 @@
 #include "console/base/time_series.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/timeline.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 enum { TICK_MS = 2000 };
@@ -799,7 +800,7 @@ static void test_history_is_bounded_while_names_change(void **state)
     trends_free(h);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_series_downsampling),

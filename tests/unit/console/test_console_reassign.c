@@ -14,6 +14,7 @@
 #include "console/cluster/responses/responses.h"
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {
@@ -491,7 +492,7 @@ static void test_slow_revalidation_names_controller(void **state)
     action_free(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_slow_revalidation_names_controller),

@@ -10,6 +10,7 @@
 #include "console/actions/engine/throttle_batches.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -253,7 +254,7 @@ static void test_rejection_leaves_no_throttle(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_health_is_checked_if_unknown_at_the_start, setup,

@@ -10,6 +10,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal.h"
 #include "console/actions/kinds/kinds.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "console/actions/engine/broker_load.h"
@@ -444,7 +445,7 @@ static void test_external_cancellation_times_out(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_external_cancellation_times_out, setup, teardown),

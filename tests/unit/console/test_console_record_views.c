@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "console/term/screen.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -135,7 +136,7 @@ static int run(const char *name)
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -24,6 +24,7 @@
 #include "console/model/snapshot/timeline.h"
 #include "console/model/snapshot/totals.h"
 #include "console/ui/views/view.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static char folder[64];
@@ -575,7 +576,7 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     model_unref(first);
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define IN_A_FOLDER(test) cmocka_unit_test_setup_teardown(test, make_folder, remove_folder)
     const struct CMUnitTest tests[] = {

@@ -15,6 +15,7 @@
 #include "console/records/format.h"
 #include "console/records/record_list.h"
 #include "console/records/tail_search.h"
+#include "tests/support/test_main.h"
 
 /* Appends a batch of three records at offset `base`, with keys "a", null and "c". */
 static void add_batch(struct bytes *out, int64_t base, enum batch_codec codec, uint16_t flags)
@@ -334,7 +335,7 @@ static void test_parse_start_position(void **state)
     assert_false(position_parse_browsing("soon", NOW, &from));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_compression_types),

@@ -11,6 +11,7 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/term/key_bindings.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 
 static void test_parsing(void **state)
@@ -443,7 +444,7 @@ static void test_request_and_responses(void **state)
     action_free(&sending);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_parsing),

@@ -14,6 +14,7 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/offsets_csv.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 
 /* The reset cannot be confirmed until the offsets for the timestamp have been fetched. */
@@ -189,7 +190,7 @@ static void test_whole_group_reset_mentions_marks(void **state)
     action_free(&a);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reset_to_timestamp),

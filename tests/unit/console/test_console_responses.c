@@ -25,6 +25,7 @@
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/totals.h"
+#include "tests/support/test_main.h"
 
 static int32_t replicas[] = {1, 2, 9};
 static int32_t isr[] = {1, 2};
@@ -773,7 +774,7 @@ static void test_record_at_committed_offset(void **state)
     bytes_free(&data);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_metadata),

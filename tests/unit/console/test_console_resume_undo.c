@@ -14,6 +14,7 @@
 #include "console/model/derive.h"
 #include "console/model/snapshot/draft.h"
 #include "console/ui/commands.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -421,7 +422,7 @@ static void test_values_are_compared_as_kafka_reports_them(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_undo_restores_a_leader_that_was_not_preferred, setup,

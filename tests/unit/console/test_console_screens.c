@@ -13,6 +13,7 @@
 #include "console/term/screen.h"
 #include "console/model/text/causes.h"
 #include "console/model/snapshot/links.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -631,7 +632,7 @@ static int run(const char *name)
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
 
-int main(void)
+TEST_MAIN()
 {
     return screen_fixture_run(run);
 }

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "console/manifest/service_topics.h"
+#include "tests/support/test_main.h"
 
 static void names_and_groups_identify_owners(UNUSED void **state)
 {
@@ -68,7 +69,7 @@ static void names_and_groups_identify_owners(UNUSED void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(names_and_groups_identify_owners)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
 #include "console/term/table.h"
 #include "console/term/name_set.h"
 #include "tests/console/driver/headless_screen.h"
+#include "tests/support/test_main.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -314,7 +315,7 @@ static void test_each_meaning_has_its_own_colour(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_lose_their_shared_prefix_first),

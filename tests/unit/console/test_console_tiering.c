@@ -24,6 +24,7 @@
 #include "console/model/snapshot/draft.h"
 #include "console/model/text/causes.h"
 #include "console/ui/views/view.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
 
@@ -361,7 +362,7 @@ static void test_added_partition_keeps_backup_state(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_views_show_remote_sizes_only_with_tiering),

@@ -10,6 +10,7 @@
 #include "console/model/health/timeline_merge.h"
 #include "console/model/snapshot/timeline.h"
 #include "console/model/text/timeline_text.h"
+#include "tests/support/test_main.h"
 
 #define AT(seconds) (INT64_C(1798686720000) + INT64_C(1000) * (seconds)) /* From 03:12 UTC. */
 
@@ -129,7 +130,7 @@ static void test_a_rebuild_ends_an_incident(UNUSED void **state)
           event(900, HISTORY_HEALING, 0, 1), event(1200, HISTORY_REPLICAS_REPLACED, 2, 1));
 }
 
-int main(void)
+TEST_MAIN()
 {
     setenv("TZ", "UTC", 1);
     tzset();

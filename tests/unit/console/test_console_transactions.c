@@ -16,6 +16,7 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "console/model/snapshot/draft.h"
+#include "tests/support/test_main.h"
 
 /* Producer 7 has a transaction with epoch 3 open in orders-0. */
 struct scenario {
@@ -163,7 +164,7 @@ static void test_redacted_recording(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_status_and_abort_plan),
                                        cmocka_unit_test(test_redacted_recording)};

@@ -14,6 +14,7 @@
 #include "console/model/recording/codec.h"
 #include "console/model/snapshot/draft.h"
 #include "console/model/snapshot/totals.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
 static void test_totals_inherit_from_their_parts(void **state)
@@ -154,7 +155,7 @@ static void test_sums_that_lack_a_broker(void **state)
     model_unref(m);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_totals_inherit_from_their_parts),

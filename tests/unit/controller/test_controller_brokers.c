@@ -5,6 +5,7 @@
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/broker_registration_change_record.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 
 static const struct image *image_of(const struct fixture *fixture)
@@ -466,7 +467,7 @@ static void unclean_election_follows_the_static_default(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broker_epoch_is_the_offset_of_its_record),

@@ -15,6 +15,7 @@
 #include "common/wire/messages/update_features.h"
 #include "tests/support/image_visitors.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/durability_checker.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -619,7 +620,7 @@ static void random_requests_preserve_invariants(void **state)
     assert_true(clean > 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(random_requests_preserve_invariants)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/partition_change_record.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 
 /* Brokers 1 and 2 have one log directory each. Topic "alone" is on broker 1. Topics "both" and
@@ -475,7 +476,7 @@ static void duplicate_directory_assignment_is_rejected(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(broker_with_empty_disk_is_not_elected),

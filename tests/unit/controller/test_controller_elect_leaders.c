@@ -2,6 +2,7 @@
 #include "common/wire/messages/alter_partition.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ELECT_LEADERS = 43, REASSIGN = 45, PREFERRED = 0, UNCLEAN = 1 };
@@ -281,7 +282,7 @@ static void inactive_controller_returns_not_controller_in_every_version(void **s
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(preferred_election_restores_the_first_replica),

@@ -5,6 +5,7 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/unregister_broker.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/elr_fixture.h"
 
 enum { ELECT = 43, REASSIGN = 45, UNREGISTER = 64, ASSIGN_DIRECTORIES = 73 };
@@ -487,7 +488,7 @@ static void lost_replica_stays_in_elr_only_while_leaderless(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lost_replica_stays_in_elr_only_while_leaderless),

@@ -2,6 +2,7 @@
  * on min.insync.replicas. */
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/update_features.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/elr_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -162,7 +163,7 @@ static void broker_without_elr_support_is_rejected(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(per_broker_min_isr_is_rejected),

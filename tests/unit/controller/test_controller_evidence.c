@@ -2,6 +2,7 @@
  * broker/ARCHITECTURE.md. */
 #include "broker/controller/evidence.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { BROKER = 1, CONTROLLER = 100 };
@@ -118,7 +119,7 @@ static void reporter_withdraws_only_its_own_reports(void **state)
     mem_free(evidence.reports);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(broker_is_silent_after_half_of_a_timeout),

@@ -7,6 +7,7 @@
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { SLICE = 4, PARTITIONS = 600 };
@@ -360,7 +361,7 @@ static void test_isr_changes_and_elections_have_no_size_limit(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_leaders_move_first_in_a_linear_number_of_turns),

@@ -6,6 +6,7 @@
 #include "common/wire/messages/unregister_broker.h"
 #include "common/wire/messages/unregister_controller.h"
 #include "common/wire/messages/update_features.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -283,7 +284,7 @@ static void failed_kraft_upgrade_is_reported(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(upgrades_and_lossless_downgrades_succeed),

@@ -1,6 +1,7 @@
 /* Tests AlterPartition validation and responses. */
 #include "common/wire/messages/alter_partition.h"
 #include "common/wire/messages/broker_heartbeat.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ALTER_PARTITION = 56, MEMBERS_MAX = 4 };
@@ -425,7 +426,7 @@ static void leadership_does_not_move_to_hung_disk(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_shrinks_and_expands_its_isr),

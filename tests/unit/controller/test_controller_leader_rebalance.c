@@ -3,6 +3,7 @@
 #include "common/wire/messages/alter_partition.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/broker_heartbeat.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { INTERVAL_MS = 60000, BROKERS = 3 };
@@ -208,7 +209,7 @@ static void large_rebalance_is_split_into_batches(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(preferred_replica_leads_again_once_in_sync),

@@ -4,6 +4,7 @@
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/update_features.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/elr_fixture.h"
 #include "tests/unit/metadata/record_builders.h"
 
@@ -248,7 +249,7 @@ static void test_record_that_cannot_be_encoded(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(resource_name_with_nul_is_rejected),

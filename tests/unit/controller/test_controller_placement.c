@@ -1,4 +1,5 @@
 /* Tests that replica placement is balanced across racks, brokers and topics. */
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { BROKERS_MAX = 8 };
@@ -193,7 +194,7 @@ static void fenced_broker_is_placed_last_and_never_leads(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_topic_is_spread_evenly_and_over_racks),

@@ -3,6 +3,7 @@
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/list_partition_reassignments.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { ALTER = 45, LIST = 46, ALTER_PARTITION = 56, IDS_MAX = 6, BROKERS = 6 };
@@ -588,7 +589,7 @@ static void inactive_controller_returns_not_controller(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replica_is_exchanged_when_the_new_one_is_in_sync),

@@ -1,5 +1,6 @@
 /* Tests broker session expiry and fencing. */
 #include "common/wire/messages/broker_heartbeat.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 static const struct image *image_of(const struct fixture *fixture)
@@ -185,7 +186,7 @@ static void failures_are_logged_as_warnings(void **state)
     bytes_free(&log);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failures_are_logged_as_warnings),

@@ -2,6 +2,7 @@
  * batch and runs one request at a time (QuorumController, 4.3.1); slices must not change that. */
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/create_topics.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { TOPICS = 20 };
@@ -130,7 +131,7 @@ static void test_deactivation_rejects_every_request(void **state)
     fixture_call_free(&next);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_later_requests_wait_for_one_batch, setup, teardown),

@@ -4,6 +4,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/fixture.h"
 
 static const struct image *image_of(const struct fixture *fixture)
@@ -510,7 +511,7 @@ static void cancelled_call_gets_no_callback(void **state)
     fixture_stop(&fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_gets_its_bootstrap_records),

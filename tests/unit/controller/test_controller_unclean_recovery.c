@@ -2,6 +2,7 @@
  * the log with the highest last epoch and then the highest end offset. */
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/controller/elr_fixture.h"
 
 typedef struct broker_heartbeat_request_log_position position;
@@ -222,7 +223,7 @@ static void test_silent_broker_leads_only_after_a_heartbeat(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_most_complete_log_wins),

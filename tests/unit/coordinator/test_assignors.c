@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/consumer/assignor.h"
+#include "tests/support/test_main.h"
 
 #include <cmocka.h>
 
@@ -196,7 +197,7 @@ static void test_range(void **state)
 }
 
 /* An argument names another file of Kafka's results. */
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     char recorded[] = KAFKA_RESULTS;
     const struct CMUnitTest tests[] = {

@@ -8,6 +8,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_delete.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { WIDE_PARTITIONS = 5000, GROUPS = 30 };
@@ -532,7 +533,7 @@ static void test_assignment_waits_for_commit(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_job_outlives_its_heartbeat),

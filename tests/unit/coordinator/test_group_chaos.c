@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum {
@@ -438,7 +439,7 @@ static void test_chaos(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_chaos)};
     if (argc == 3) {

@@ -2,6 +2,7 @@
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/leave_group.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };
@@ -279,7 +280,7 @@ static void test_empty_group_id(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_leader_rejoins),

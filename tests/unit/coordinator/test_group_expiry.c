@@ -1,6 +1,7 @@
 /* Expiry of committed offsets (KIP-211). */
 #include "broker/coordinator/group/group_internal.h"
 #include "common/wire/messages/offset_commit.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
@@ -180,7 +181,7 @@ static void test_empty_group_without_offsets(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_expiry),

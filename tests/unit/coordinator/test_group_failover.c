@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
@@ -440,7 +441,7 @@ static void test_time_to_rejoin(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commit_waits_for_all),

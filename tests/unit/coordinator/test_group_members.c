@@ -5,6 +5,7 @@
 #include "common/wire/messages/describe_groups.h"
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { ID_MAX = 200 };
@@ -590,7 +591,7 @@ static void test_partition_for(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_two_members),

@@ -8,6 +8,7 @@
 #include "common/wire/messages/consumer_group_heartbeat.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { BUDGET_BYTES = 64 << 20, SMALL_SHARE_BYTES = 400000, PARTITIONS = 40, NAME_BYTES = 100 };
@@ -379,7 +380,7 @@ static void test_metadata_must_fit_the_record(void **state)
     finish(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_charges_match_the_heap),

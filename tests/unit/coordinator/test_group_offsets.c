@@ -3,6 +3,7 @@
 #include "common/wire/messages/group_metadata_value.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_GENERATION = -1 };
@@ -496,7 +497,7 @@ static void test_shutdown_with_pending_requests(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commit_and_fetch),

@@ -8,6 +8,7 @@
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 enum { NO_OFFSET = -1, NO_GENERATION = -1 };
@@ -176,7 +177,7 @@ static void test_open_transaction_prevents_expiry(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replay),

@@ -3,6 +3,7 @@
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/leave_group.h"
 #include "common/wire/messages/sync_group.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
 /* Joins with 32 protocols unique to this member, followed by 32 that all members share. */
@@ -102,7 +103,7 @@ static void test_many_leave(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_many_protocols),

@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/group/streams/task_assignor.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 
 #include <cmocka.h>
 
@@ -151,7 +152,7 @@ static void test_tasks_spread_over_processes(void **state)
     assert_int_not_equal(s.process_of[s.owners[0][0]], s.process_of[s.owners[1][0]]);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_groups),

@@ -12,6 +12,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/record_iterator.h"
 #include "common/wire/record_scan.h"
+#include "tests/support/test_main.h"
 
 enum { NOW_MS = 1000000, VALUE_BYTES_MAX = 20000000 };
 
@@ -400,7 +401,7 @@ static void compression_settings_select_the_codec_and_its_level(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     for (size_t i = 0; i < 1000; i++) {
         value[i] = (uint8_t)('a' + i * i / 7 % 5 + i / 97);

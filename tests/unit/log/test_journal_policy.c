@@ -8,6 +8,7 @@
 
 #include "broker/log/journal/journal_policy.h"
 #include "common/base/prelude.h"
+#include "tests/support/test_main.h"
 
 /* A steady load, whose rounds follow each other without a pause. */
 struct phase {
@@ -81,7 +82,7 @@ static void test_steps_grow_only_when_behind(void **state UNUSED)
     assert_in_range(journal_policy_step_cost(total, total / 2, 75), 2 * first, total / 4);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_choice),

@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 
 static const enum log_access segment_changes[] = {ACCESS_INDEX, ACCESS_SNAPSHOT, ACCESS_REMOVE,
                                                   ACCESS_PATCH, ACCESS_REWRITE,  ACCESS_SWAP};
@@ -70,7 +71,7 @@ static void failed_log_deletes_nothing_but_can_close(UNUSED void **state)
     assert_false(arbiter_admits(&log, ACCESS_CLOSE, NULL));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(segment_has_one_writer),

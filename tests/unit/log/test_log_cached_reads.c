@@ -9,6 +9,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/log/read/range_check.h"
 #include "tests/sim/env/sim_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 enum source { FROM_MEMORY, FROM_FILE, FROM_JOB };
@@ -320,7 +321,7 @@ static void test_sequential_reader_finds_damage(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tailing_reader_is_served_from_memory),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* The time within which a due compaction must finish: the default log.cleaner.backoff.ms (15 s)
@@ -206,7 +207,7 @@ static void test_power_loss_at_every_operation(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_compacts_within_one_backoff_of_the_max_lag),

@@ -10,6 +10,7 @@
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static struct log_fixture *open_compacted_log(uint64_t seed)
@@ -473,7 +474,7 @@ static void test_no_swap_after_close_or_delete(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_latest_record_is_retained),

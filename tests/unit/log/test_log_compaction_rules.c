@@ -10,6 +10,7 @@
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/log_internal.h"
 #include "common/wire/record_iterator.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* The last batch of a cleaning round is retained even if it becomes empty, so that followers can
@@ -521,7 +522,7 @@ static void test_uncommitted_records_supersede_nothing(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_last_batch_stays),

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/log/dir_save_restore.h"
 #include "tests/unit/log/fixture.h"
 
@@ -393,7 +394,7 @@ static void test_flips_after_a_crash(void **state)
     flip_bits(4, false);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_last_segment_torn_at_every_byte),

@@ -10,6 +10,7 @@
 
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 /* If true, all appended batches have the same size. Truncated batches that reappear after a crash
@@ -335,7 +336,7 @@ static void test_stop_while_recovering(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sync_across_truncation),

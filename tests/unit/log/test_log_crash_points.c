@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static int32_t journal_bytes;
@@ -357,7 +358,7 @@ static void test_power_with_journal(void **state)
     journal_bytes = 0;
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_without_crash),

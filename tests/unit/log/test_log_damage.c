@@ -14,6 +14,7 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "broker/log/write/txn_marker.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -1529,7 +1530,7 @@ static void test_unlisted_damage_does_not_shorten_retention(void **state UNUSED)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_first_segment_and_epochs_are_missing),

@@ -13,6 +13,7 @@
 #include "broker/log/files/small_files.h"
 #include "broker/log/log_internal.h"
 #include "common/base/crc32c.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/dir_save_restore.h"
 #include "tests/unit/log/fixture.h"
 
@@ -552,7 +553,7 @@ static void test_active_index_is_checked_on_load(void **state)
     scenario_free(&s);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_damage_while_running),

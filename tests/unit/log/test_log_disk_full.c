@@ -8,6 +8,7 @@
 
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static const unsigned ALLOCATING_OPS =
@@ -589,7 +590,7 @@ static void test_crash_while_truncating_to_start(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_full_and_freed),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static bool durable_or_full(void *ctx)
@@ -178,7 +179,7 @@ static void test_metadata_log_truncation(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_last_bytes_are_for_metadata),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 static void become_leader_on_open(void *ctx, struct log *log, const struct log_open_result *opened)
@@ -80,7 +81,7 @@ static void test_epoch_starts_in_truncated_gap(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_begun_while_others_are_saved),

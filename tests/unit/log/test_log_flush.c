@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static void fill(struct log_fixture *fx, int batches)
@@ -173,7 +174,7 @@ static void test_closed_among_many(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flush_messages),

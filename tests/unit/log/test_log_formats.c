@@ -8,6 +8,7 @@
 
 #include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 
 static void test_index_floor(void **state)
 {
@@ -557,7 +558,7 @@ static void test_truncate_after_restart(void **state)
     producers_free(&p);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_index_floor),

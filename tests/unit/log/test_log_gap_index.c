@@ -9,6 +9,7 @@
 
 #include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* Each log has one record at every eighth offset, in segments of three batches. */
@@ -484,7 +485,7 @@ static void test_reported_cut_stays_listed_without_gap_index(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flipped_base_offset_is_restored),

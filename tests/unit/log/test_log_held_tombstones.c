@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 #define STATE_PATH "/data/logs/topic-3/.barnabas-compaction"
@@ -411,7 +412,7 @@ static void test_interrupted_pass_permits_no_repair(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tombstone_waits_for_replicas),

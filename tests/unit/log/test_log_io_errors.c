@@ -12,6 +12,7 @@
 
 #include "broker/log/dir/dir_account.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static bool append_some(struct log_fixture *fx, int batches)
@@ -320,7 +321,7 @@ static void test_open_failure_fails_the_directory(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_transient_error),

@@ -9,6 +9,7 @@
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/dir_save_restore.h"
 #include "tests/unit/log/fixture.h"
 
@@ -825,7 +826,7 @@ static void test_power_loss_while_replaying_an_unsynced_commit(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_power_loss_while_replaying_an_unsynced_commit),

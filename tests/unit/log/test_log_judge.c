@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/load/judge.h"
+#include "tests/support/test_main.h"
 
 /* Retention has deleted the offsets below START, and all others were acknowledged. Compaction
  * removes the last GAP offsets of each rolled segment. Each offset takes 100 bytes. */
@@ -295,7 +296,7 @@ static void one_source_shows_that_a_first_segment_had_records(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_combination_loses_a_record_without_a_report),

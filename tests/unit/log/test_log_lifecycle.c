@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 #define SEGMENT_0 "/data/logs/topic-3/00000000000000000000.log"
@@ -547,7 +548,7 @@ static void test_delete_during_creation(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_end_offsets),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static void recover_and_apply_retention(bool disk_full)
@@ -109,7 +110,7 @@ static void test_reserved_space(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_retention_after_index_enospc),

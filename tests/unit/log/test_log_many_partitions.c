@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static void fill(struct log_fixture *fx, int batches)
@@ -907,7 +908,7 @@ static void test_opening_activates_few_logs_at_once(void **state)
     fixture_free(set.fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_created_with_first_record),

@@ -8,6 +8,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/memory/budget.h"
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -451,7 +452,7 @@ static void test_small_rolls_are_limited(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shared_table_ignores_later_changes),

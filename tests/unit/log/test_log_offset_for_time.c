@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/repair/damage.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 static struct log_fixture *open_new_log(uint64_t seed, int32_t segment_bytes)
@@ -270,7 +271,7 @@ static void test_short_time_index(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lookup),

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 static void replicate_at(struct log_fixture *fx, int64_t base)
@@ -557,7 +558,7 @@ static void test_read_while_it_is_deleted(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follower_accepts_gaps),

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/random_ops_fixture.h"
 
 enum { RUNS = 4, STEPS = 200 };
@@ -590,7 +591,7 @@ static void test_failing_disk(void **state)
     run_seeds(true, true);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_healthy_disk),

@@ -8,6 +8,7 @@
 
 #include "broker/log/log_internal.h"
 #include "tests/sim/env/sim_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 enum { LOG_COUNT = 40, FILES_MAX = 8, CONCURRENT_OPENS_MAX = 16, VALUE_BYTES = 1000 };
@@ -488,7 +489,7 @@ static void test_no_batch_is_skipped(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_pin_limit_cold),

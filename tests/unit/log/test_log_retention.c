@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 /* Time-based rolling compares record timestamps (LogSegment.timeWaitedForRoll), less a random
@@ -231,7 +232,7 @@ static void test_deletion_removes_epochs(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_roll_by_time),

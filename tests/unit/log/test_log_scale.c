@@ -9,6 +9,7 @@
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 #define PARTITION "/data/logs/topic-3/"
@@ -241,7 +242,7 @@ static void test_log_without_commit_point_defers_nothing(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_logs_have_three_files_and_share_syncs),

@@ -12,6 +12,7 @@
 #include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
 #include "tests/sim/env/sim_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 #define POSITION_FILE "/data/logs/.barnabas-scrub"
@@ -334,7 +335,7 @@ static void test_pass_reaches_every_partition(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_damage_on_disk_is_repaired_from_the_page_cache),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/dir/segment_manifest.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 #define ROOT      "/data/logs/"
@@ -290,7 +291,7 @@ static void test_damaged_id_of_the_metadata_log(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reads_nothing),

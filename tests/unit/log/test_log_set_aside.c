@@ -9,6 +9,7 @@
 
 #include "broker/log/log_internal.h"
 #include "broker/log/move/log_move.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 enum { BATCHES = 12, PER_SEGMENT = 4, MINUTE_MS = 60000 };
@@ -223,7 +224,7 @@ static void test_expiry_of_older_records_keeps_files(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_expiry_of_older_records_keeps_files),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 #define TOPIC_DIR "/data/logs/topic-3"
@@ -339,7 +340,7 @@ static void test_no_clean_marker_after_failed_open(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_open_during_rename),

@@ -10,6 +10,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/log/repair/local_start.h"
 #include "broker/log/trim/tiering.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -837,7 +838,7 @@ static void test_retention_replays_only_complete_segments(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lost_first_segment_commits_nothing),

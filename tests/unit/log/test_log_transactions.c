@@ -9,6 +9,7 @@
 
 #include "broker/log/format/format.h"
 #include "common/wire/record_iterator.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -335,7 +336,7 @@ static void test_oldest_open_transaction(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_marker_is_to_be_replicated),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 enum { LOGS_MAX = 64, BATCHES = 5, BLOCKERS = 4 };
@@ -273,7 +274,7 @@ static void test_rolls_do_not_block_appends(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_few_partitions),

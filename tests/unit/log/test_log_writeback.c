@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
 
 enum { LOGS = 3 * SYNCFS_MIN_FILES, SYNC_US = 100000 };
@@ -181,7 +182,7 @@ static void test_durable_without_syncfs(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_partition_creation_consumes_syncfs_error),

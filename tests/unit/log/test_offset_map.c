@@ -7,6 +7,7 @@
 
 #include "broker/log/cleaner/offset_map.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 
 static const uint64_t SECRET[2] = {1, 2};
 
@@ -151,7 +152,7 @@ static void test_superseded_offsets_agree_with_keys(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_siphash),

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 static struct buf *unset_batch(struct log_fixture *fx, int64_t timestamp)
@@ -107,7 +108,7 @@ static void test_follower_indexes_replicated_batch(void **state)
     fixture_free(fx);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stored_batch_does_not_expire_early),

@@ -9,6 +9,7 @@
 
 #include "broker/env/env.h"
 #include "broker/memory/budget.h"
+#include "tests/support/test_main.h"
 
 enum { MIB = 1 << 20 };
 
@@ -119,7 +120,7 @@ static void connections_elsewhere_do_not_fill_a_small_listener(void **state)
     memory_budget_close(&env);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_share_affects_only_the_state_of_its_principal),

@@ -8,6 +8,7 @@
 
 #include "broker/env/env.h"
 #include "broker/memory/budget.h"
+#include "tests/support/test_main.h"
 
 static void each_limit_serves_a_light_principal_and_is_bounded(void **state)
 {
@@ -99,7 +100,7 @@ static void repeated_loads_do_not_renew_growth_for_ever(void **state)
     memory_budget_close(&env);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_limit_serves_a_light_principal_and_is_bounded),

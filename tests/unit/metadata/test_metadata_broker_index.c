@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/metadata/image.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 #include "tests/unit/metadata/broker_index_checker.h"
 #include "tests/support/image_visitors.h"
@@ -179,7 +180,7 @@ static void invalid_broker_ids_do_not_corrupt_the_index(void **state)
     image_free(image);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(index_matches_full_scan_after_random_changes),

@@ -11,6 +11,7 @@
 #include "broker/metadata/copy_on_write_map.h"
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 
 enum { KEYS = 300, CLONES = 6, STEPS = 40000 };
 
@@ -196,7 +197,7 @@ static void test_clearing_in_slices_spares_a_clone(void **state)
     assert_int_equal(live, 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_clearing_in_slices_spares_a_clone),
                                        cmocka_unit_test(random_changes_agree_with_a_table)};

@@ -15,6 +15,7 @@
 #include "tests/support/image_visitors.h"
 #include "tests/support/metadata_inspect.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 
 static int64_t next_offset;
@@ -522,7 +523,7 @@ static void corrupt_records_do_not_crash(void **state)
     record_list_free(&list);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topic_is_created_changed_and_deleted),

@@ -14,6 +14,7 @@
 #include "common/wire/messages/remove_user_scram_credential_record.h"
 #include "common/wire/messages/user_scram_credential_record.h"
 #include "tests/support/metadata_inspect.h"
+#include "tests/support/test_main.h"
 
 static struct image_delta delta;
 
@@ -116,7 +117,7 @@ static void snapshots_and_deltas_cover_all_kinds(void **state)
     assert_three_changes();
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(quota_entities_are_distinct),

@@ -14,6 +14,7 @@
 #include "common/wire/messages/register_controller_record.h"
 #include "tests/support/metadata_inspect.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/metadata/record_builders.h"
 
 static struct uuid id_of(uint64_t n)
@@ -260,7 +261,7 @@ static void delta_between_images_lists_all_changes(void **state)
     record_list_free(&list);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(snapshot_round_trips),

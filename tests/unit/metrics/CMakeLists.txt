@@ -1,3 +1,2 @@
-unit_test(test_metrics SOURCES test_metrics.c USES os metrics base)
-target_compile_definitions(test_metrics PRIVATE REFERENCE_PAGE="${PROJECT_SOURCE_DIR}/broker/docs/metrics.md")
-unit_test(test_client_table SOURCES test_client_table.c USES metrics wire base)
+unit_tests(metrics_tests USES os metrics wire base)
+target_compile_definitions(metrics_tests PRIVATE REFERENCE_PAGE="${PROJECT_SOURCE_DIR}/broker/docs/metrics.md")

@@ -8,6 +8,7 @@
 
 #include "broker/metrics/client_table.h"
 #include "common/base/assert.h"
+#include "tests/support/test_main.h"
 
 static struct client_table *table;
 static int64_t now_ms;
@@ -175,7 +176,7 @@ static void test_long_names_are_truncated_between_characters(void **state)
     assert_true(get("alice", name)->is_truncated);
 }
 
-int main(void)
+TEST_MAIN()
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {TEST(test_invented_ids_hide_neither_others_nor_their_tenant),

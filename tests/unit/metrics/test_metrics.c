@@ -12,6 +12,7 @@
 #include "broker/os/metrics_endpoint.h"
 
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 static struct bytes reference_page(void)
 {
@@ -190,7 +191,7 @@ static void test_stuck_event_loop(void **state)
     os_free(os);
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     if (argc == 2 && strcmp(argv[1], "--write") == 0) {
         struct bytes page = reference_page();

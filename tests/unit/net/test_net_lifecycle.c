@@ -1,4 +1,5 @@
 /* Tests of connecting, closing, and accepting connections under load. */
+#include "tests/support/test_main.h"
 #include "tests/unit/net/fixture.h"
 
 #include <dlfcn.h>
@@ -506,7 +507,7 @@ static void previous_addresses_serve_while_the_name_server_fails(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refusal_is_reported_asynchronously),

@@ -12,6 +12,7 @@
 
 #include "common/net/socks.h"
 #include "common/net/tls.h"
+#include "tests/support/test_main.h"
 
 struct proxy {
     int fd;
@@ -224,7 +225,7 @@ static void test_tls_over_socks(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_target_address_encoding),

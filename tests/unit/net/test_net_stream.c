@@ -1,5 +1,6 @@
 /* Tests of data transfer on an open connection: framing, file ranges, pausing, invalid frames and
  * disconnects. */
+#include "tests/support/test_main.h"
 #include "tests/unit/net/fixture.h"
 
 #include <stdlib.h>
@@ -404,7 +405,7 @@ static void nothing_is_sent_from_inside_the_call(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_of_every_size_arrive_whole_and_in_order),

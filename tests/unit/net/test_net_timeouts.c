@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/net/net_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/net/fixture.h"
 
 enum { DESCRIPTORS = 1024, WAITING = 8 };
@@ -88,7 +89,7 @@ static void only_outbound_connections_have_a_user_timeout(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(connect_times_out),

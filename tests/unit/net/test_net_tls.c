@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/net/tls.h"
+#include "tests/support/test_main.h"
 
 enum { HOUR = 3600 };
 
@@ -345,7 +346,7 @@ static void test_pkcs12(void **state)
     OPENSSL_free(trusted);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_frames_are_echoed, setup, teardown),

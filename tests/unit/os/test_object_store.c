@@ -17,6 +17,7 @@
 #include "broker/config/remote_storage_config.h"
 #include "broker/env/directory_store.h"
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 enum { MIB = 1 << 20, LARGE_BYTES = 11 * MIB + 17 }; /* Three parts of at most 5 MiB. */
 
@@ -293,7 +294,7 @@ static struct object_store *open_store(struct os *os, char **assignments)
     return store;
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_may_begin_with_a_slash),

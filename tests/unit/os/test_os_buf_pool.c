@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/os/buf_pool.h"
+#include "tests/support/test_main.h"
 
 static void test_newest_buffer_is_reused_and_oldest_is_evicted(void **state)
 {
@@ -41,7 +42,7 @@ static void test_sizes_are_rounded_up_by_at_most_an_eighth(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_newest_buffer_is_reused_and_oldest_is_evicted),

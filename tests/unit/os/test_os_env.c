@@ -17,6 +17,7 @@
 #include "broker/os/os.h"
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 
 enum { CLIENTS = 40, REQUESTS = 60, MAX_BYTES = 200000, MAX_FRAME = 1 << 20 };
 
@@ -337,7 +338,7 @@ static void object_store_threads_count_their_descriptors(void **state)
     os_free(os);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(echo_server_handles_disconnects),

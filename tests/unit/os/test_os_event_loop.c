@@ -21,6 +21,7 @@
 
 #include "broker/os/os.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/os/thread_count.h"
 
 static struct os *open_os(void)
@@ -545,7 +546,7 @@ static void work_before_the_loop_is_not_a_long_turn(void **state)
     assert_int_equal(count, 0);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_queue_runs_jobs_serially_in_order),

@@ -25,6 +25,7 @@
 
 #include "broker/os/os.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/os/thread_count.h"
 
 static char dir[] = "/tmp/barnabas-os-XXXXXX";
@@ -366,7 +367,7 @@ static void a_deleted_or_written_file_is_closed_by_a_worker(void **state)
     check_worker_closes(false);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         /* This test counts descriptors, so it precedes those that leave a worker closing files. */

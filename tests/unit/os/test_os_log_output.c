@@ -14,6 +14,7 @@
 #include "broker/os/log_output.h"
 #include "broker/os/log_repeats.h"
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 static void format_both(void *ctx, const struct logger_record *record)
 {
@@ -117,7 +118,7 @@ static void a_blocked_reader_loses_only_counted_messages(void **state)
     close(original);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(text_stays_inside_its_field),

@@ -12,6 +12,7 @@
 
 #include "broker/os/os.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 
 enum { TIMEOUT_S = 60 };
 
@@ -73,7 +74,7 @@ static void next_job_recovers_a_lost_wakeup(void **state)
     os_free(the_os);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(next_job_recovers_a_lost_wakeup)};
     return cmocka_run_group_tests(tests, NULL, NULL);

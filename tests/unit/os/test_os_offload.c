@@ -14,6 +14,7 @@
 #include "broker/os/network_thread.h"
 
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 enum { ALWAYS = 0, NEVER = 100, WAIT_MS = 60 * 1000 };
 
@@ -354,7 +355,7 @@ static void the_busy_state_has_hysteresis(void **state)
 
 #define ON_THREAD(test) cmocka_unit_test_setup_teardown(test, connect_on_thread, close_all)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         ON_THREAD(a_connection_moves_only_while_the_loop_is_busy),

@@ -20,6 +20,7 @@
 #include "broker/os/os_internal.h"
 #include "broker/os/os.h"
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 
 enum { SIZE = 8 << 20, FROM = 777 };
 
@@ -281,7 +282,7 @@ static void test_direct_reads_need_no_alignment_and_cache_nothing(void **state)
     close_file();
 }
 
-int main(void)
+TEST_MAIN()
 {
     static struct env_offload one_thread = {.thread_count = 1};
     const struct CMUnitTest tests[] = {

@@ -13,6 +13,7 @@
 
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/os/thread_count.h"
 
 enum { TIMEOUT_S = 120, KINDS = 5, HUNG_PER_KIND = 17, JOBS = KINDS * (HUNG_PER_KIND + 1) };
@@ -219,7 +220,7 @@ static void a_pool_grows_and_shrinks_with_the_demand(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(a_hung_disk_delays_only_its_own_jobs),

@@ -14,6 +14,7 @@
 
 #include "broker/env/fsync_error_tracker.h"
 #include "broker/os/os.h"
+#include "tests/support/test_main.h"
 
 static const char *release = "5.8.0";
 static _Thread_local bool is_consumer;
@@ -186,7 +187,7 @@ static void test_syncfs_requires_linux_5_8(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_error_reaches_every_caller),

@@ -13,6 +13,7 @@
 #include "broker/env/scheduler.h"
 #include "broker/os/os.h"
 #include "broker/os/os_internal.h"
+#include "tests/support/test_main.h"
 
 static struct os *os;
 static int64_t cpu_us;
@@ -79,7 +80,7 @@ static void long_turns_are_counted_and_logged(void **state)
     os_free(os);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(long_turns_are_counted_and_logged)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/os/os_internal.h"
+#include "tests/support/test_main.h"
 
 struct usable {
     int cores;
@@ -61,7 +62,7 @@ static void test_quota_limits_the_cores(void **state)
                      1);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_quota_limits_the_cores),
                                        cmocka_unit_test(test_the_lowest_memory_limit_applies)};

@@ -16,6 +16,7 @@
 #include "broker/os/os.h"
 #include "broker/os/s3/s3_store.h"
 #include "common/aws/signature.h"
+#include "tests/support/test_main.h"
 
 #define SCRIPT(...) (script = (const struct step[]){__VA_ARGS__, {0}})
 #define ERROR(code) "<Error><Code>" code "</Code></Error>"
@@ -536,7 +537,7 @@ static void a_version_is_sent_again_only_after_a_refusal(void **state)
     expect(object_store_put_version(&call, "k", "x", 1, &text), ERR_IO, "connection reset");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(the_signature_matches_the_reference),

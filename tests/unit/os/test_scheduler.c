@@ -12,6 +12,7 @@
 #include "broker/env/client_job.h"
 #include "broker/env/scheduler.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/test_main.h"
 
 enum { ACTORS = 60, LARGE_BYTES = 1 << 20 };
 
@@ -281,7 +282,7 @@ static void cancelled_jobs_are_released(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(tenants_get_equal_time_whatever_their_connections),

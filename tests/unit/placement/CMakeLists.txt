@@ -1,1 +1,1 @@
-unit_test(test_placement SOURCES test_placement.c cluster_fixture.c USES placement test_rng base)
+unit_tests(placement_tests SOURCES cluster_fixture.c USES placement base)

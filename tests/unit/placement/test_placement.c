@@ -8,6 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "tests/support/test_main.h"
 #include "tests/unit/placement/cluster_fixture.h"
 
 #define CHECK(condition)                                                                           \
@@ -480,7 +481,7 @@ static void test_cancels_only_a_safe_reassignment(void **state UNUSED)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cancels_only_a_safe_reassignment),

@@ -7,6 +7,7 @@
 #include "common/wire/messages/end_quorum_epoch.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/vote.h"
+#include "tests/support/test_main.h"
 
 enum { ALLOWANCE = 1000000, ALLOWANCE_AT_START = 10000000, RECOVERY_GAP = 100000 };
 
@@ -130,7 +131,7 @@ static void a_stranded_observer_logs_the_remedy(void **state)
     fake_stop(&fake);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_share_one_allowance),

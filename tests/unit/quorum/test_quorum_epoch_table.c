@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/quorum/epoch_table.h"
+#include "tests/support/test_main.h"
 
 enum { LENGTH = 4, CHOICES = 4, LOGS = CHOICES * CHOICES * CHOICES * CHOICES };
 
@@ -104,7 +105,7 @@ static void a_snapshot_header_keeps_the_newest_entries(void **state)
     mem_free(read.items);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(logs_conflict_exactly_if_neither_is_a_prefix),

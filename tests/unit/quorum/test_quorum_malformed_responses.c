@@ -3,6 +3,7 @@
 
 #include "broker/log/log.h"
 #include "common/wire/messages/fetch.h"
+#include "tests/support/test_main.h"
 
 static void diverging_epoch_without_offset_is_ignored(void **state)
 {
@@ -146,7 +147,7 @@ static void a_snapshot_may_name_the_voters_twice(void **state)
     fake_stop(&fake);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(diverging_epoch_without_offset_is_ignored),

@@ -10,6 +10,7 @@
 #include "common/wire/messages/update_raft_voter.h"
 #include "common/wire/messages/vote.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/quorum/fake_peers.h"
 
 enum { SEEDS = 400, STEPS = 300 };
@@ -323,7 +324,7 @@ static void random_messages_never_crash_a_voter(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_messages_never_crash_a_voter),

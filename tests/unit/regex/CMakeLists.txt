@@ -1,1 +1,1 @@
-unit_test(test_regex SOURCES test_regex.c USES regex)
+unit_tests(regex_tests USES regex)

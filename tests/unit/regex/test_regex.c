@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/regex/regex.h"
+#include "tests/support/test_main.h"
 
 static void test_the_whole_text_must_match(void **state)
 {
@@ -41,7 +42,7 @@ static void test_invalid_and_nonlinear_patterns_are_rejected(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_whole_text_must_match),

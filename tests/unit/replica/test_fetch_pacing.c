@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/replica/fetch_pacing.h"
+#include "tests/support/test_main.h"
 
 enum { REQUESTS_MAX = 16, RESPONSES = 300, RESPONSE_INTERVAL_MS = 10 };
 
@@ -50,7 +51,7 @@ static void test_time_in_queues_is_not_distance(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_pacing_follows_the_round_trip_and_the_load),

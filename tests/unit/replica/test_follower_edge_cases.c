@@ -5,6 +5,7 @@
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
+#include "tests/support/test_main.h"
 
 enum { LEADER = 2, RECORDS = 10 };
 static const int32_t pair[] = {1, LEADER};
@@ -591,7 +592,7 @@ static void test_lost_superseded_response_replaces_session(void **state)
     fixture_free(peer.w);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_become_leader_during_truncation),

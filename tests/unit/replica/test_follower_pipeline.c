@@ -4,6 +4,7 @@
 #include "broker/replica/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "common/wire/messages/fetch.h"
+#include "tests/support/test_main.h"
 
 enum { LEADER = 2, SESSION_ID = 5, PARTITIONS = 2, STEP_MS = 100, STALL_MS = 3000 };
 
@@ -226,7 +227,7 @@ static void an_impossible_response_ends_the_session(void **state UNUSED)
     ASSERT_LISTED(0, 1, FETCH_PROBING);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_synced_records_are_reported, end),

@@ -2,6 +2,7 @@
  * the follower, broker 2. */
 #include "common/wire/messages/alter_partition.h"
 #include "common/wire/messages/broker_registration_change_record.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/replica/fixture.h"
 
 enum { EPOCH = 7 };
@@ -351,7 +352,7 @@ static void test_replaced_leader_waits_for_metadata(void **state)
     tear_down(&test);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_isr_eligibility),

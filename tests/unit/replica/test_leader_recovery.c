@@ -10,6 +10,7 @@
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_for_leader_epoch.h"
 #include "common/wire/messages/partition_change_record.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/replica/fixture.h"
 
 enum { TIMEOUT_MS = 10000, LOCAL_END = 4, BROKERS = 3 };
@@ -526,7 +527,7 @@ static void test_repair_adopts_the_removed_offset_of_its_source(void **state)
     fixture_free(s.f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repair_asks_each_replica_although_their_order_changes),

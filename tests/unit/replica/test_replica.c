@@ -1,5 +1,6 @@
 /* Appends, acknowledgements and the replica lifecycle on a single broker. */
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/replica/fixture.h"
 
 static const int32_t local_only[] = {1};
@@ -634,7 +635,7 @@ static void test_sole_replica_restores_high_watermark(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_acks),

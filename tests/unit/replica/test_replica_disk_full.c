@@ -1,4 +1,5 @@
 /* Replica deletion, creation and shutdown on a full disk. */
+#include "tests/support/test_main.h"
 #include "tests/unit/replica/fixture.h"
 
 static const int32_t local_only[] = {1};
@@ -99,7 +100,7 @@ static void test_stray_rename_on_full_disk(void **state)
     fixture_free(f);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_deletion_on_full_disk),

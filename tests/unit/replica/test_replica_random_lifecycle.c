@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/replica/fixture.h"
 
 enum { TOPICS = 4, PARTITIONS = 3, WAITS = 1000, RESTARTS = 5, STEPS = 150 };
@@ -332,7 +333,7 @@ static void test_random_lifecycle(void **state)
     }
 }
 
-int main(int argc, char **argv)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_lifecycle)};
     if (argc == 3) {

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/replica/role.h"
+#include "tests/support/test_main.h"
 
 /* Unattached, Follower, coMparing, Copying, lOading, Leader and Resigned. */
 static const char role_letters[REPLICA_ROLE_COUNT + 1] = "UFMCOLR";
@@ -49,7 +50,7 @@ static void test_stepping_down_fails_waiting_appends(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_event_in_every_role),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/replica/replica_internal.h"
+#include "tests/support/test_main.h"
 
 enum { RATE = 1000, CHUNK_BYTES = 100, STEP_MS = 10 };
 
@@ -97,7 +98,7 @@ static void test_throttled_replicas_list(void **state)
     assert_true(is_throttled("*", 2));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_initial_burst_is_one_second),

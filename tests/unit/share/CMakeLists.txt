@@ -1,1 +1,1 @@
-unit_test(test_in_flight SOURCES test_in_flight.c USES share test_rng)
+unit_tests(share_tests USES share)

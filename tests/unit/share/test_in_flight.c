@@ -11,6 +11,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/share_fetch.h"
 #include "tests/support/rng.h"
+#include "tests/support/test_main.h"
 
 static struct in_flight_actor actor_of(uint64_t owner, int32_t delivery_count_limit)
 {
@@ -255,7 +256,7 @@ static void test_against_a_model(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_narrowing),

@@ -7,6 +7,7 @@
 
 #include "broker/tier/format/backup_checkpoints.h"
 #include "broker/tier/format/remote_objects.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/tier_format/memory_store.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, reset, reset)
@@ -134,7 +135,7 @@ static void a_week_is_thinned_in_proportion_to_age(void **state)
     assert_int_equal(all.items->id, LAST);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(the_newest_reached_checkpoint_is_chosen),

@@ -8,6 +8,7 @@
 #include "broker/tier/format/backup_history.h"
 #include "broker/tier/format/backup_points.h"
 #include "broker/tier/format/remote_objects.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/tier_format/memory_store.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, reset, reset)
@@ -290,7 +291,7 @@ static void archives_are_found_without_the_description(void **state UNUSED)
     expect_point(before, -1, 0, 30);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(a_time_selects_the_records_and_settings_of_then),

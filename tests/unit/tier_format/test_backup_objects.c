@@ -14,6 +14,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/tier_format/memory_store.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, reset, reset)
@@ -369,7 +370,7 @@ static void pages_are_bounded_and_complete(void **state)
     assert_int_equal(seen, PARTITIONS);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(an_update_takes_one_request),

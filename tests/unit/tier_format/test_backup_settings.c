@@ -8,6 +8,7 @@
 #include "broker/config/broker_config.h"
 #include "broker/tier/format/backup_settings.h"
 #include "common/wire/reflection.h"
+#include "tests/support/test_main.h"
 
 static struct backup_settings settings_of(const char *assignment, struct arena *arena)
 {
@@ -131,7 +132,7 @@ static void retention_is_counted_for_a_backup_of_0_10(UNUSED void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(inherited_settings_that_differ_become_overrides),

@@ -11,6 +11,7 @@
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_object_store.h"
+#include "tests/support/test_main.h"
 
 enum { SEGMENT_BYTES = 1552, CHUNK_BYTES = 512 };
 
@@ -467,7 +468,7 @@ static void test_unusable_key_file(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         TEST(test_reads_every_variant_of_the_plugin),

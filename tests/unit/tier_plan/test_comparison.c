@@ -8,6 +8,7 @@
 #include "broker/log/format/format.h"
 #include "broker/tier/plan/comparison.h"
 #include "common/wire/messages/backup_description.h"
+#include "tests/support/test_main.h"
 
 /* Each character is the leader epoch of one offset, or '.' below the log start offset. Epoch 5 has
  * written the description. */
@@ -84,7 +85,7 @@ static void every_case_has_its_verdict(void **state UNUSED)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_case_has_its_verdict)};
     return cmocka_run_group_tests(tests, NULL, NULL);

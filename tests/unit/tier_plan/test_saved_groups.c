@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "broker/tier/saved_groups.h"
+#include "tests/support/test_main.h"
 
 enum { ALICE = 1, BOB = 2, LIMIT_BYTES = 100000 };
 
@@ -52,7 +53,7 @@ static void one_principal_cannot_crowd_out_another(void **state)
     saved_groups_free(&groups);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(one_principal_cannot_crowd_out_another)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/metadata/internal.h"
 #include "broker/tier/plan/plan.h"
+#include "tests/support/test_main.h"
 
 /* The log has the closed segments 0, 10 and 20, and the active one 30. Each has SIZE bytes, and all
  * records have EPOCH and are AGE_MS old. */
@@ -680,7 +681,7 @@ static void test_a_deletion_is_limited(UNUSED void **state)
     assert_int_equal(plan.obsolete_segments, TIER_BATCH_SEGMENTS + 1);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_uploads_and_deletions),
                                        cmocka_unit_test(test_obsolete_segments),

@@ -1,1 +1,1 @@
-unit_test(test_batch_scan SOURCES test_batch_scan.c USES tier_reader tier_metadata wire base)
+unit_tests(tier_reader_tests USES tier_reader tier_metadata wire base)

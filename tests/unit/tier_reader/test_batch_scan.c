@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/tier/reader/batch_scan.h"
+#include "tests/support/test_main.h"
 
 enum { BATCHES = 5, RECORDS = 2, START_OFFSET = 1000, EPOCH = 3 };
 
@@ -131,7 +132,7 @@ static void test_wrong_index_is_noticed(void **state)
     bytes_free(&sample.bytes);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_blocks_may_end_anywhere),
                                        cmocka_unit_test(test_damage_never_changes_or_skips_a_batch),

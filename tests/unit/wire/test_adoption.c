@@ -8,6 +8,7 @@
 
 #include "common/wire/adoption.h"
 #include "common/wire/messages/transaction_log_value.h"
+#include "tests/support/test_main.h"
 
 #define LOG(epoch, end)                                                                            \
     {                                                                                              \
@@ -94,7 +95,7 @@ static void only_a_recorded_commit_commits(UNUSED void **state)
                      ADOPTION_UNDECIDED);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_best_stray_leads_in_any_order),

@@ -8,6 +8,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/record_iterator.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 enum { LIMIT_BYTES = 1 << 20 };
@@ -363,7 +364,7 @@ static void test_sequences_wrap(void **state)
     assert_int_equal(batch_last_sequence(&b), 4);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reads_kafka_batches),

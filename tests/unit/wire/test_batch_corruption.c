@@ -9,6 +9,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/record_iterator.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 /* Byte offsets of the batch header fields. */
@@ -287,7 +288,7 @@ static void test_produce_header_validation(void **state)
     assert_int_equal(batch_check_produced(&b, &message), KAFKA_INVALID_RECORD);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_prefix_is_truncated),

@@ -8,6 +8,7 @@
 
 #include "common/base/mem.h"
 #include "common/wire/codec_table.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/random_message.h"
 
 enum { SEEDS = 12 };
@@ -207,7 +208,7 @@ static void test_elements_fit_the_limit(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),

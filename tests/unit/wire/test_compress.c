@@ -12,6 +12,7 @@
 #include "common/wire/decompress.h"
 #include "tests/support/rng.h"
 #include "common/wire/compress.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 static const char *const codec_names[] = {"plain", "gzip", "snappy", "lz4", "zstd"};
@@ -412,7 +413,7 @@ static void test_spare_zstd_contexts_stay_within_their_limit(void **state)
     bytes_free(&plain);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trips),

@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
 #include "common/wire/frame.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 enum { MAX_FRAME = 100 << 20 };
@@ -141,7 +142,7 @@ static void test_reads_in_place(void **state)
     mem_free(body);
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_frames_in_any_pieces),

@@ -12,6 +12,7 @@
 #include "common/wire/messages/client_quota_record.h"
 #include "common/wire/messages/config_record.h"
 #include "common/wire/messages/partition_change_record.h"
+#include "tests/support/test_main.h"
 
 static void assert_json(const struct wire_message *schema, int16_t version, const void *message,
                         const char *expected)
@@ -74,7 +75,7 @@ static void doubles_have_the_notation_of_java(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(strings_are_escaped),

@@ -16,6 +16,7 @@
 #include "common/wire/messages/partition_change_record.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/topic_record.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 #include "tests/unit/wire/random_message.h"
 
@@ -259,7 +260,7 @@ static void test_tagged_nullable_struct(void **state)
     check(schema, 0, &value, "010101010101 ffffffff 01 01 00 07 01 00000007 01 00");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_api_versions),           cmocka_unit_test(test_metadata_request),

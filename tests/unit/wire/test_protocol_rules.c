@@ -17,6 +17,7 @@
 #include "common/wire/messages/partition_change_record.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/topic_record.h"
+#include "tests/support/test_main.h"
 #include "tests/unit/wire/hex.h"
 
 static enum err decode_hex(const struct wire_message *m, int16_t version, const char *hex,
@@ -388,7 +389,7 @@ static void test_errors(void **state)
     assert_false(kafka_error_retriable(INT16_MIN));
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request_headers),

@@ -8,6 +8,7 @@
 #include "common/wire/offset_set.h"
 
 #include "common/wire/record_iterator.h"
+#include "tests/support/test_main.h"
 
 static void build(struct batch_builder *builder, struct bytes *out, struct batch *batch)
 {
@@ -126,7 +127,7 @@ static void test_skipping_loses_no_other_record(void **state)
     }
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_changed_byte),

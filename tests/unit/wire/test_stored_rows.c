@@ -9,6 +9,7 @@
 
 #include "common/wire/json.h"
 #include "common/wire/stored_rows.h"
+#include "tests/support/test_main.h"
 
 #define ID   "AAAAAAAAAAAAAAAAAAAABw"
 #define MOVE "trigger=drain broker=4 rate=5 started=6 target="
@@ -272,7 +273,7 @@ static void test_keys(void **state UNUSED)
     assert_string_equal(stored_key_of_goal(parts.index, parts.node_id).text, "fill:7");
 }
 
-int main(void)
+TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_samples_are_read_and_written_in_both_formats),

@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/real_and_simulated_io/io_contract_tests.h"
+#include "tests/support/test_main.h"
 
 struct real {
     struct env_fixture fixture; /* Must come first: pointers to it are cast to struct real. */
@@ -94,7 +95,7 @@ static struct env_fixture *moving_make(void)
     return fixture;
 }
 
-int main(void)
+TEST_MAIN()
 {
     static const struct env_factory factory = {.name = "real", .make = real_make};
     static const struct env_factory threaded = {.name = "network threads", .make = threaded_make};

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "tests/support/test_main.h"
 
 struct sim_fixture {
     struct env_fixture fixture; /* Must come first: pointers to it are cast to this struct. */
@@ -39,7 +40,7 @@ static struct env_fixture *make(void)
     return &w->fixture;
 }
 
-int main(void)
+TEST_MAIN()
 {
     int failed = 0;
     for (seed = 1; seed <= 5; seed++) {
