@@ -55,7 +55,6 @@ void request_metrics_delayed(struct request *request)
 void request_metrics_complete(struct request *request)
 {
     struct counters *counters = request->api->counters;
-    counters_add(counters, COUNTER_REQUESTS, 1);
     if (counters == NULL || (request->row->key == WIRE_FETCH && !counters->is_detailed)) {
         return;
     }

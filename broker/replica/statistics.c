@@ -1,6 +1,5 @@
 #include "broker/replica/statistics.h"
 
-#include "broker/metrics/counters.h"
 #include "broker/replica/compaction.h"
 #include "broker/replica/follower.h"
 #include "broker/replica/follower_tracking.h"
@@ -53,7 +52,6 @@ void replica_count_consumed(struct replica *replica, int64_t bytes, int64_t reco
 {
     replica->traffic.bytes_out += bytes;
     replica->traffic.records_out += records;
-    counters_add(replica->manager->env->counters, COUNTER_MESSAGES_OUT, records);
     replica_mark_changed(replica);
 }
 

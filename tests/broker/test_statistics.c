@@ -173,7 +173,7 @@ static void test_reports_only_changes_to_each_console(void **state)
     r = ask(&first, ALL);
     p = partition_in(r, "t", 0);
     assert_true(p->bytes_out == bytes / 2 && p->records_out == 1 && p->records_in == 2);
-    assert_true(r->broker->bytes_out == bytes / 2 && r->broker->records_out == 1);
+    assert_int_equal(r->broker->bytes_out, bytes / 2);
     produce_one(f->conn, "orders", 3);
     assert_int_equal(partition_count(ask(&first, ALL)), 1);
     assert_int_equal(partition_count(ask(&second, ALL)), 2);
@@ -559,13 +559,14 @@ static void test_slow_loop_and_disk(void **state)
     ask(&console, STATISTICS_BROKER);
     wait_ms(f, 1000);
     const struct describe_statistics_response_broker *b = ask(&console, STATISTICS_BROKER)->broker;
-    assert_true(b->loop_latency.count >= 9 && b->loop_stalled_ms == 0);
+    assert_true(b->loop_latency.count >= 9 && b->pauses.count == 0);
     assert_true(b->log_dirs.items->sync_latency.count > 0 && b->log_dirs.items->total_bytes > 0);
 
     sim_node_stall(f->broker->node, 2500000);
     wait_ms(f, 3000);
     b = ask(&console, STATISTICS_BROKER)->broker;
-    assert_in_range(b->loop_stalled_ms, 2400, 2500);
+    assert_int_equal(b->pauses.count, 1);
+    assert_in_range(b->pauses.items->length_ms, 2400, 2500);
     assert_int_equal(b->bucket_bounds_us.items[b->loop_latency.buckets.count - 1], 2500000);
 
     sim_disk_latency(f->broker->node, SIM_SYNC, (struct sim_latency){60000000, 60000000, 0, 0});

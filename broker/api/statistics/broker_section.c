@@ -37,7 +37,6 @@ static void on_probe(struct env_timer *timer)
     int64_t delay_ms = env_now_ms(api->env) - probe->due_ms;
     histogram_record(&probe->delays, delay_ms * 1000);
     if (delay_ms >= STALL_MIN_MS) {
-        probe->stalled_ms += delay_ms;
         probe->pauses[probe->pause_count++ % LOOP_MAX_PAUSES] =
             (struct loop_pause){env_now_ms(api->env), delay_ms};
     }
@@ -104,7 +103,6 @@ static void fill_latencies(struct request *request, struct describe_statistics_r
         &counters_of_request(api->counters, WIRE_PRODUCE)->phases[REQUEST_PHASE_TOTAL].all);
     out->request_latency = copy_histogram(request, &immediate);
     out->loop_latency = copy_histogram(request, &api->statistics.probe.delays);
-    out->loop_stalled_ms = api->statistics.probe.stalled_ms;
 }
 
 static void fill_pauses(struct request *request, struct describe_statistics_response_broker *out)
@@ -255,12 +253,9 @@ void statistics_begin_broker(struct statistics_call *call)
     *out = (struct describe_statistics_response_broker){
         .version = wire_str(version_string()),
         .bytes_in = totals[COUNTER_BYTES_IN],
-        .records_in = totals[COUNTER_MESSAGES_IN],
         .bytes_out = totals[COUNTER_BYTES_OUT] - totals[COUNTER_CONSOLE_BYTES_OUT],
-        .records_out = totals[COUNTER_MESSAGES_OUT],
         .replication_bytes_in = totals[COUNTER_REPLICATION_BYTES_IN],
-        .replication_bytes_out = totals[COUNTER_REPLICATION_BYTES_OUT],
-        .requests = totals[COUNTER_REQUESTS]};
+        .replication_bytes_out = totals[COUNTER_REPLICATION_BYTES_OUT]};
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);

@@ -19,7 +19,6 @@ struct loop_probe {
     int64_t due_ms;
     int64_t stop_ms;
     struct histogram delays;
-    int64_t stalled_ms;
     bool is_permanent;
     int64_t pause_count; /* Since the start. `pauses` is a ring of the latest. */
     struct loop_pause {
