@@ -85,7 +85,7 @@ static struct fetch_response_partition put_part(struct request *request, struct 
         replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
                              &part->result->follower, part->result->range.size);
     } else if (part->result->range.size > 0 && is_from_console(request)) {
-        counters_add(request->api->counters, COUNTER_CONSOLE_BYTES_OUT, part->result->range.size);
+        counters_add(request->api->counters, METRIC_CONSOLE_BYTES_OUT, part->result->range.size);
     } else if (part->result->range.size > 0) {
         count_consumed(request, part);
     }

@@ -297,7 +297,7 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct memory_accou
         return false;
     }
     bool is_own = victim->owner == owner;
-    counters_add(cache->env->counters, COUNTER_FETCH_SESSION_EVICTIONS, 1);
+    counters_add(cache->env->counters, METRIC_FETCH_SESSION_EVICTIONS, 1);
     fetch_session_end(cache, victim);
     return is_own || has_session_slot(cache, owner, candidate);
 }

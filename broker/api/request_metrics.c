@@ -129,9 +129,9 @@ void request_metrics_produced(const struct request *request, const struct uuid *
     }
     int index = error >= 0 && error + 1 < COUNTED_ERRORS ? error + 1 : 0;
     counters_of_request(counters, WIRE_PRODUCE)->by_error[index]++;
-    counters_add_topic(counters, topic_id, COUNTER_PRODUCE_REQUESTS, 1);
+    counters_add_topic(counters, topic_id, METRIC_PRODUCE_REQUESTS, 1);
     if (is_failure(error)) {
-        counters_add_topic(counters, topic_id, COUNTER_FAILED_PRODUCE_REQUESTS, 1);
+        counters_add_topic(counters, topic_id, METRIC_FAILED_PRODUCE_REQUESTS, 1);
     }
 }
 
@@ -140,13 +140,13 @@ void request_metrics_fetched(const struct request *request, const struct uuid *t
 {
     struct counters *counters = request->api->counters;
     if (fetch_replica_id(request) >= 0) {
-        counters_add(counters, COUNTER_REPLICATION_BYTES_OUT, bytes);
+        counters_add(counters, METRIC_REPLICATION_BYTES_OUT, bytes);
     } else {
-        counters_add_topic(counters, topic_id, COUNTER_BYTES_OUT, bytes);
+        counters_add_topic(counters, topic_id, METRIC_BYTES_OUT, bytes);
     }
     if (counters_are_detailed(counters)) {
-        counters_add_topic(counters, topic_id, COUNTER_FAILED_FETCH_REQUESTS, is_failure(error));
-        counters_add_topic(counters, topic_id, COUNTER_FETCH_REQUESTS, 1);
+        counters_add_topic(counters, topic_id, METRIC_FAILED_FETCH_REQUESTS, is_failure(error));
+        counters_add_topic(counters, topic_id, METRIC_FETCH_REQUESTS, 1);
     }
 }
 

@@ -145,7 +145,7 @@ static void count_consumed(struct request *request, const struct result *result)
     struct replica *replica = replicas_find(request->api->replicas, &key->topic_id, key->partition);
     struct client_transfer transfer = {.bytes_out = result->range.size,
                                        .records_out = result->record_count};
-    counters_add_topic(request->api->counters, &key->topic_id, COUNTER_BYTES_OUT,
+    counters_add_topic(request->api->counters, &key->topic_id, METRIC_BYTES_OUT,
                        transfer.bytes_out);
     client_count_transfer(&request->counted_as, &key->topic_id, key->partition, transfer,
                           env_now_ms(request->api->env));

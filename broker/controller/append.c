@@ -85,7 +85,7 @@ bool controller_apply_record(const struct controller *controller, struct image *
                                   env_timestamp_ms(controller->env), &text) == ERR_NONE) {
         return true;
     }
-    counters_add(controller->env->counters, COUNTER_METADATA_ERRORS, 1);
+    counters_add(controller->env->counters, METRIC_METADATA_ERRORS, 1);
     env_error(controller->env,
               "controller: internal error: generated an invalid metadata record: %s", text.text);
     return false;
@@ -178,7 +178,7 @@ static enum err finish_append(struct controller *controller, enum err error)
 {
     if (error == ERR_NONE) {
         log_partition_failures(controller);
-        counters_add(controller->env->counters, COUNTER_UNCLEAN_ELECTIONS,
+        counters_add(controller->env->counters, METRIC_UNCLEAN_ELECTIONS,
                      (int64_t)controller->failures.unclean_count);
     }
     controller->failures = (struct partition_failures){0};

@@ -57,10 +57,11 @@ static struct topic_counters *find_topic(const struct counters *counters, const 
     return topic;
 }
 
-void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
-                        enum counter counter, int64_t amount)
+void counters_add_topic(struct counters *counters, const struct uuid *topic_id, enum metric counter,
+                        int64_t amount)
 {
-    ASSERT(counter < TOPIC_COUNTERS);
+    int index = TOPIC_COUNTER_INDEX((int)counter);
+    ASSERT(index >= 0 && index < TOPIC_COUNTERS);
     counters_add(counters, counter, amount);
     if (!counters_are_detailed(counters) || amount == 0) {
         return;
@@ -68,14 +69,14 @@ void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
     struct topic_counters *topic = find_topic(counters, topic_id);
     if (topic == NULL) {
         /* Followers fetch idle topics too, which must not cost memory. */
-        if (counter == COUNTER_FETCH_REQUESTS ||
+        if (counter == METRIC_FETCH_REQUESTS ||
             image_topic_by_id(counters->image, topic_id) == NULL) {
             return;
         }
         topic = MEM_NEW(struct topic_counters, .id = *topic_id);
         HASH_ADD_BYHASHVALUE(hh, counters->topics, id, sizeof topic->id, hash_of(topic_id), topic);
     }
-    topic->values[counter] += amount;
+    topic->values[index] += amount;
 }
 
 const int64_t *counters_of_topic(const struct counters *counters, const struct uuid *topic_id)

@@ -7,47 +7,12 @@
 
 #include "broker/metadata/image.h"
 #include "broker/metrics/heavy_hitters.h"
+#include "broker/metrics/metric_table.h"
 #include "broker/metrics/timing.h"
 
-enum counter {
-    /* These are kept for each topic as well as for the node. */
-    COUNTER_MESSAGES_IN,
-    COUNTER_BYTES_IN,
-    COUNTER_BYTES_OUT,
-    COUNTER_PRODUCE_REQUESTS,
-    COUNTER_FAILED_PRODUCE_REQUESTS,
-    COUNTER_FETCH_REQUESTS,
-    COUNTER_FAILED_FETCH_REQUESTS,
-    COUNTER_REMOTE_COPY_BYTES,
-    COUNTER_REMOTE_COPY_REQUESTS,
-    COUNTER_REMOTE_COPY_ERRORS,
-    COUNTER_REMOTE_DELETE_REQUESTS,
-    COUNTER_REMOTE_DELETE_ERRORS,
-    COUNTER_REMOTE_FETCH_BYTES,
-    COUNTER_REMOTE_FETCH_REQUESTS,
-    COUNTER_REMOTE_FETCH_ERRORS,
-    COUNTER_REMOTE_BUILD_STATE_REQUESTS,
-    COUNTER_REMOTE_BUILD_STATE_ERRORS,
-    TOPIC_COUNTERS,
-
-    COUNTER_REPLICATION_BYTES_IN = TOPIC_COUNTERS,
-    COUNTER_REPLICATION_BYTES_OUT,
-    COUNTER_CONSOLE_BYTES_OUT, /* The part of COUNTER_BYTES_OUT that consoles have fetched. */
-    COUNTER_OVERDUE_FETCHES,
-    COUNTER_ISR_SHRINKS,
-    COUNTER_ISR_EXPANDS,
-    COUNTER_UNCLEAN_ELECTIONS,
-    COUNTER_METADATA_ERRORS,
-    COUNTER_FETCH_SESSION_EVICTIONS,
-    COUNTER_TRANSACTION_TIMEOUTS,
-    COUNTER_QUORUM_APPENDED_RECORDS,
-    COUNTER_QUORUM_FETCHED_RECORDS,
-    COUNTER_QUORUM_REQUESTS,
-    COUNTER_QUORUM_RESPONSES,
-    COUNTER_QUORUM_BYTES_OUT,
-    COUNTER_QUORUM_BYTES_IN,
-    COUNTERS
-};
+/* These adjacent metrics are counted for each topic as well as for the node. */
+enum { TOPIC_COUNTERS = METRIC_REMOTE_BUILD_STATE_ERRORS - METRIC_MESSAGES_IN + 1 };
+#define TOPIC_COUNTER_INDEX(metric) ((metric)-METRIC_MESSAGES_IN)
 
 enum timed_event {
     TIMED_QUORUM_COMMIT,
@@ -89,7 +54,7 @@ struct counters {
      * more than an addition: topics, errors, quota use, phases, and the durations of Fetch
      * requests. */
     bool is_detailed;
-    int64_t totals[COUNTERS];
+    int64_t totals[METRICS];                          /* 0 for a metric that is not counted here. */
     int64_t throttled_ms[COUNTED_QUOTAS];             /* Indexed by enum quota_kind. */
     struct heavy_hitters quota_usage[COUNTED_QUOTAS]; /* Likewise. See quota_usage.h. */
     struct timing timings[TIMED_EVENTS];
@@ -108,7 +73,7 @@ static inline bool counters_are_detailed(const struct counters *counters)
     return counters != NULL && counters->is_detailed;
 }
 
-static inline void counters_add(struct counters *counters, enum counter counter, int64_t amount)
+static inline void counters_add(struct counters *counters, enum metric counter, int64_t amount)
 {
     if (counters != NULL) {
         counters->totals[counter] += amount;
@@ -124,9 +89,9 @@ static inline void counters_add_time(struct counters *counters, enum timed_event
 }
 
 /* Adds to the node's total, and to the topic's if that topic exists. */
-void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
-                        enum counter counter, int64_t amount);
-/* Returns a topic's TOPIC_COUNTERS values, or NULL if it has had no traffic. */
+void counters_add_topic(struct counters *counters, const struct uuid *topic_id, enum metric counter,
+                        int64_t amount);
+/* Returns a topic's values by TOPIC_COUNTER_INDEX, or NULL if it has had no traffic. */
 const int64_t *counters_of_topic(const struct counters *counters, const struct uuid *topic_id);
 /* Frees the counters of the topics that `delta` deletes. `counters` may be NULL. */
 void counters_remove_deleted(struct counters *counters, const struct image_delta *delta);

@@ -4,8 +4,15 @@
  * tests/integration/kafka_metric_names.txt. Our own names follow the Prometheus conventions. */
 #pragma once
 
+/* The last, optional field of a row. By default, only a scrape has a metric. The statistics API
+ * needs only DESCRIBE on the cluster, so the labels of its metrics must not name topics or users.
+ */
+enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
+#define ALSO_API .readers = METRIC_FOR_BOTH
+#define API_ONLY .readers = METRIC_FOR_API /* The metric is not a stable interface. */
+
 /* Each row has the ID of a metric and the fields of its metric_def.
- * The order matters: scrape_add_totals() takes ranges of adjacent metrics. */
+ * The order matters: counters.h and the scrape take ranges of adjacent metrics. */
 #define METRIC_TABLE(X)                                                                            \
     X(METRIC_BUILD_INFO, "barnabas_build_info", "gauge", "version, node_id, cluster_id",           \
       "Always 1. The labels identify the node.", "Node")                                           \
@@ -155,10 +162,69 @@
     X(METRIC_FAILED_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_failedfetchrequests_total",   \
       "counter", "topic",                                                                          \
       "Partitions in Fetch responses that failed, except through outdated metadata or offsets.")   \
-    X(METRIC_REPLICATION_BYTES_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total",     \
-      "counter", "", "Bytes of records fetched from leaders.")                                     \
-    X(METRIC_REPLICATION_BYTES_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total",   \
-      "counter", "", "Bytes of records sent to followers.")                                        \
+    X(METRIC_REMOTE_COPY_BYTES, "kafka_server_brokertopicmetrics_remotecopybytes_total",           \
+      "counter", "topic", "Bytes of segments that were copied to remote storage.",                 \
+      "Tiered storage, if it is enabled")                                                          \
+    X(METRIC_REMOTE_COPY_REQUESTS, "kafka_server_brokertopicmetrics_remotecopyrequests_total",     \
+      "counter", "topic", "Attempts to copy a segment.")                                           \
+    X(METRIC_REMOTE_COPY_ERRORS, "kafka_server_brokertopicmetrics_remotecopyerrors_total",         \
+      "counter", "topic", "Failed attempts to copy a segment.")                                    \
+    X(METRIC_REMOTE_DELETE_REQUESTS, "kafka_server_brokertopicmetrics_remotedeleterequests_total", \
+      "counter", "topic", "Attempts to delete a remote segment.")                                  \
+    X(METRIC_REMOTE_DELETE_ERRORS, "kafka_server_brokertopicmetrics_remotedeleteerrors_total",     \
+      "counter", "topic", "Failed attempts to delete a remote segment.")                           \
+    X(METRIC_REMOTE_FETCH_BYTES, "kafka_server_brokertopicmetrics_remotefetchbytes_total",         \
+      "counter", "topic", "Bytes that were read from remote storage.")                             \
+    X(METRIC_REMOTE_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_remotefetchrequests_total",   \
+      "counter", "topic", "Reads from remote storage.")                                            \
+    X(METRIC_REMOTE_FETCH_ERRORS, "kafka_server_brokertopicmetrics_remotefetcherrors_total",       \
+      "counter", "topic", "Failed reads from remote storage.")                                     \
+    X(METRIC_REMOTE_BUILD_STATE_REQUESTS,                                                          \
+      "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total", "counter", "topic",  \
+      "Attempts by new followers to load leader epochs and producers from remote storage.")        \
+    X(METRIC_REMOTE_BUILD_STATE_ERRORS,                                                            \
+      "kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total", "counter", "topic",    \
+      "Failures of those attempts.")                                                               \
+    X(METRIC_REMOTE_SIZE, "kafka_server_brokertopicmetrics_remotelogsizebytes", "gauge", "topic",  \
+      "The size of the remote segments of led partitions.")                                        \
+    X(METRIC_REMOTE_SEGMENTS, "kafka_server_brokertopicmetrics_remotelogmetadatacount", "gauge",   \
+      "topic", "The number of those segments.")                                                    \
+    X(METRIC_REMOTE_COPY_LAG_BYTES, "kafka_server_brokertopicmetrics_remotecopylagbytes", "gauge", \
+      "topic", "The size of the closed segments of led partitions that have not been copied.")     \
+    X(METRIC_REMOTE_COPY_LAG_SEGMENTS, "kafka_server_brokertopicmetrics_remotecopylagsegments",    \
+      "gauge", "topic", "The number of those segments.")                                           \
+    X(METRIC_REMOTE_DELETE_LAG_BYTES, "kafka_server_brokertopicmetrics_remotedeletelagbytes",      \
+      "gauge", "topic",                                                                            \
+      "The size of the expired remote segments of led partitions that have not been deleted.")     \
+    X(METRIC_REMOTE_DELETE_LAG_SEGMENTS,                                                           \
+      "kafka_server_brokertopicmetrics_remotedeletelagsegments", "gauge", "topic",                 \
+      "The number of those segments.")                                                             \
+    X(METRIC_REMOTE_FAILING_PARTITIONS, "barnabas_tiering_failing_partitions", "gauge", "topic",   \
+      "Led partitions whose last copy or deletion failed, or whose copies are overdue.")           \
+    X(METRIC_REMOTE_FAILING, "barnabas_remote_storage_failing_seconds", "gauge", "component",      \
+      "The time for which the object_store, the metadata topic or the cluster_description has "    \
+      "been failing, or 0.")                                                                       \
+    X(METRIC_BACKUP_EXPOSURE, "barnabas_backup_exposure_seconds", "gauge", "topic",                \
+      "The age of the oldest record of the led partitions that a restore would lack, or 0.")       \
+    X(METRIC_BACKUP_UNVERIFIED, "barnabas_backup_unverified_partitions", "gauge", "topic",         \
+      "Led partitions whose backup is damaged, or has a target but no recent check. Absent if "    \
+      "there are none.")                                                                           \
+    X(METRIC_BACKUP_LOSS, "barnabas_backup_loss_partitions", "gauge", "topic",                     \
+      "Led partitions whose backup keeps records that the log has lost. Absent if there are "      \
+      "none.")                                                                                     \
+    X(METRIC_BACKUP_OVERDUE, "barnabas_backup_overdue_partitions", "gauge", "topic",               \
+      "Led partitions whose exposure exceeds remote.backup.target.ms. Absent if there are none.")  \
+    X(METRIC_REMOTE_CACHE_BYTES, "barnabas_remote_cache_bytes", "gauge", "cache",                  \
+      "The memory that holds remote batches and indexes.")                                         \
+    X(METRIC_REMOTE_CACHE_HITS, "barnabas_remote_cache_hits_total", "counter", "",                 \
+      "Remote reads whose batches had been downloaded ahead.")                                     \
+    X(METRIC_REMOTE_CACHE_MISSES, "barnabas_remote_cache_misses_total", "counter", "",             \
+      "Remote reads that waited for a download.")                                                  \
+    X(METRIC_REMOTE_CACHE_WASTED, "barnabas_remote_cache_unread_bytes_total", "counter", "",       \
+      "Bytes that were downloaded and dropped unread. If they keep growing, raise "                \
+      "remote.log.reader.cache.bytes.")                                                            \
+    X(METRIC_REMOTE_QUEUED_READS, "barnabas_remote_queued_reads", "gauge", "",                     \
+      "Downloads that wait for memory, a thread or the quota.")                                    \
     X(METRIC_REPLICAS, "kafka_server_replicamanager_partitioncount", "gauge", "",                  \
       "Replicas on this broker.", "Replication")                                                   \
     X(METRIC_OFFLINE_REPLICAS, "kafka_server_replicamanager_offlinereplicacount", "gauge", "",     \
@@ -180,6 +246,10 @@
       "Led partitions that keep expired tombstones or transaction markers for a follower.")        \
     X(METRIC_REASSIGNING, "kafka_server_replicamanager_reassigningpartitions", "gauge", "",        \
       "Led partitions that are being reassigned.")                                                 \
+    X(METRIC_REPLICATION_BYTES_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total",     \
+      "counter", "", "Bytes of records fetched from leaders.")                                     \
+    X(METRIC_REPLICATION_BYTES_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total",   \
+      "counter", "", "Bytes of records sent to followers.")                                        \
     X(METRIC_ISR_SHRINKS, "kafka_server_replicamanager_isrshrinks_total", "counter", "",           \
       "Times that the ISR of a led partition shrank.")                                             \
     X(METRIC_ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", "counter", "",           \
@@ -310,69 +380,6 @@
       "Completed passes, including those before a restart.")                                       \
     X(METRIC_SCRUB_COMPLETED, "barnabas_scrub_last_completed_timestamp_seconds", "gauge", "path",  \
       "The Unix time at which the last pass ended, or 0 if none has.")                             \
-    X(METRIC_REMOTE_COPY_BYTES, "kafka_server_brokertopicmetrics_remotecopybytes_total",           \
-      "counter", "topic", "Bytes of segments that were copied to remote storage.",                 \
-      "Tiered storage, if it is enabled")                                                          \
-    X(METRIC_REMOTE_COPY_REQUESTS, "kafka_server_brokertopicmetrics_remotecopyrequests_total",     \
-      "counter", "topic", "Attempts to copy a segment.")                                           \
-    X(METRIC_REMOTE_COPY_ERRORS, "kafka_server_brokertopicmetrics_remotecopyerrors_total",         \
-      "counter", "topic", "Failed attempts to copy a segment.")                                    \
-    X(METRIC_REMOTE_DELETE_REQUESTS, "kafka_server_brokertopicmetrics_remotedeleterequests_total", \
-      "counter", "topic", "Attempts to delete a remote segment.")                                  \
-    X(METRIC_REMOTE_DELETE_ERRORS, "kafka_server_brokertopicmetrics_remotedeleteerrors_total",     \
-      "counter", "topic", "Failed attempts to delete a remote segment.")                           \
-    X(METRIC_REMOTE_FETCH_BYTES, "kafka_server_brokertopicmetrics_remotefetchbytes_total",         \
-      "counter", "topic", "Bytes that were read from remote storage.")                             \
-    X(METRIC_REMOTE_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_remotefetchrequests_total",   \
-      "counter", "topic", "Reads from remote storage.")                                            \
-    X(METRIC_REMOTE_FETCH_ERRORS, "kafka_server_brokertopicmetrics_remotefetcherrors_total",       \
-      "counter", "topic", "Failed reads from remote storage.")                                     \
-    X(METRIC_REMOTE_BUILD_STATE_REQUESTS,                                                          \
-      "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total", "counter", "topic",  \
-      "Attempts by new followers to load leader epochs and producers from remote storage.")        \
-    X(METRIC_REMOTE_BUILD_STATE_ERRORS,                                                            \
-      "kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total", "counter", "topic",    \
-      "Failures of those attempts.")                                                               \
-    X(METRIC_REMOTE_SIZE, "kafka_server_brokertopicmetrics_remotelogsizebytes", "gauge", "topic",  \
-      "The size of the remote segments of led partitions.")                                        \
-    X(METRIC_REMOTE_SEGMENTS, "kafka_server_brokertopicmetrics_remotelogmetadatacount", "gauge",   \
-      "topic", "The number of those segments.")                                                    \
-    X(METRIC_REMOTE_COPY_LAG_BYTES, "kafka_server_brokertopicmetrics_remotecopylagbytes", "gauge", \
-      "topic", "The size of the closed segments of led partitions that have not been copied.")     \
-    X(METRIC_REMOTE_COPY_LAG_SEGMENTS, "kafka_server_brokertopicmetrics_remotecopylagsegments",    \
-      "gauge", "topic", "The number of those segments.")                                           \
-    X(METRIC_REMOTE_DELETE_LAG_BYTES, "kafka_server_brokertopicmetrics_remotedeletelagbytes",      \
-      "gauge", "topic",                                                                            \
-      "The size of the expired remote segments of led partitions that have not been deleted.")     \
-    X(METRIC_REMOTE_DELETE_LAG_SEGMENTS,                                                           \
-      "kafka_server_brokertopicmetrics_remotedeletelagsegments", "gauge", "topic",                 \
-      "The number of those segments.")                                                             \
-    X(METRIC_REMOTE_FAILING_PARTITIONS, "barnabas_tiering_failing_partitions", "gauge", "topic",   \
-      "Led partitions whose last copy or deletion failed, or whose copies are overdue.")           \
-    X(METRIC_REMOTE_FAILING, "barnabas_remote_storage_failing_seconds", "gauge", "component",      \
-      "The time for which the object_store, the metadata topic or the cluster_description has "    \
-      "been failing, or 0.")                                                                       \
-    X(METRIC_BACKUP_EXPOSURE, "barnabas_backup_exposure_seconds", "gauge", "topic",                \
-      "The age of the oldest record of the led partitions that a restore would lack, or 0.")       \
-    X(METRIC_BACKUP_UNVERIFIED, "barnabas_backup_unverified_partitions", "gauge", "topic",         \
-      "Led partitions whose backup is damaged, or has a target but no recent check. Absent if "    \
-      "there are none.")                                                                           \
-    X(METRIC_BACKUP_LOSS, "barnabas_backup_loss_partitions", "gauge", "topic",                     \
-      "Led partitions whose backup keeps records that the log has lost. Absent if there are "      \
-      "none.")                                                                                     \
-    X(METRIC_BACKUP_OVERDUE, "barnabas_backup_overdue_partitions", "gauge", "topic",               \
-      "Led partitions whose exposure exceeds remote.backup.target.ms. Absent if there are none.")  \
-    X(METRIC_REMOTE_CACHE_BYTES, "barnabas_remote_cache_bytes", "gauge", "cache",                  \
-      "The memory that holds remote batches and indexes.")                                         \
-    X(METRIC_REMOTE_CACHE_HITS, "barnabas_remote_cache_hits_total", "counter", "",                 \
-      "Remote reads whose batches had been downloaded ahead.")                                     \
-    X(METRIC_REMOTE_CACHE_MISSES, "barnabas_remote_cache_misses_total", "counter", "",             \
-      "Remote reads that waited for a download.")                                                  \
-    X(METRIC_REMOTE_CACHE_WASTED, "barnabas_remote_cache_unread_bytes_total", "counter", "",       \
-      "Bytes that were downloaded and dropped unread. If they keep growing, raise "                \
-      "remote.log.reader.cache.bytes.")                                                            \
-    X(METRIC_REMOTE_QUEUED_READS, "barnabas_remote_queued_reads", "gauge", "",                     \
-      "Downloads that wait for memory, a thread or the quota.")                                    \
     X(METRIC_ACTIVE_CONTROLLER, "kafka_controller_kafkacontroller_activecontrollercount", "gauge", \
       "", "1 on the active controller, and 0 on the others.", "Each controller, active or not")    \
     X(METRIC_LONGEST_PING_GAP, "barnabas_controller_longest_ping_gap_seconds", "gauge", "",        \
@@ -543,7 +550,9 @@
     X(METRIC_SHARE_STATE_PRUNED, "barnabas_share_state_pruned_records_total", "counter", "",       \
       "Obsolete records that the coordinator has deleted.")                                        \
     X(METRIC_SHARE_STATE_TIMEOUTS, "barnabas_share_state_timeouts_total", "counter", "",           \
-      "Reads and writes by this broker that found no share coordinator in time.")
+      "Reads and writes by this broker that found no share coordinator in time.")                  \
+    X(METRIC_CONSOLE_BYTES_OUT, "barnabas_console_bytes_out_total", "counter", "",                 \
+      "The part of the bytes sent to consumers that consoles have fetched.", API_ONLY)
 
 #define METRIC_ID(id, ...) id,
 enum metric { METRIC_TABLE(METRIC_ID) METRICS };
@@ -554,6 +563,7 @@ struct metric_def {
     const char *labels;
     const char *help;
     const char *section; /* The heading that precedes this metric on the reference page, or NULL. */
+    enum metric_readers readers;
 };
 
 extern const struct metric_def metric_table[METRICS];

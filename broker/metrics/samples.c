@@ -89,6 +89,14 @@ void samples_add(struct samples *samples, enum metric metric, const struct label
     samples_add_real(samples, metric, labels, (double)value);
 }
 
+void samples_add_range(struct samples *samples, enum metric first, enum metric last,
+                       const struct labels *labels, const int64_t *values)
+{
+    for (enum metric metric = first; metric <= last; metric++) {
+        samples_add(samples, metric, labels, values[metric - first]);
+    }
+}
+
 void samples_add_partition(struct samples *samples, enum metric metric, const struct labels *labels,
                            int32_t partition, int64_t value)
 {

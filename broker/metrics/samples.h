@@ -39,6 +39,9 @@ void samples_add(struct samples *samples, enum metric metric, const struct label
                  int64_t value);
 void samples_add_real(struct samples *samples, enum metric metric, const struct labels *labels,
                       double value);
+/* Adds one sample for each of the metrics from `first`, whose value is values[0], to `last`. */
+void samples_add_range(struct samples *samples, enum metric first, enum metric last,
+                       const struct labels *labels, const int64_t *values);
 /* Adds a sample that has the label `partition` in addition to `labels`, unless it is -1. */
 void samples_add_partition(struct samples *samples, enum metric metric, const struct labels *labels,
                            int32_t partition, int64_t value);

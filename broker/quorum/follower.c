@@ -186,7 +186,7 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
         }
     }
     buf_unref(buf);
-    counters_add(quorum->env->counters, COUNTER_QUORUM_FETCHED_RECORDS, next - before);
+    counters_add(quorum->env->counters, METRIC_QUORUM_FETCHED, next - before);
     /* Even if one batch was invalid, the batches before it were appended and take effect. */
     if (next > before && !apply_voter_records(quorum, records, next)) {
         return false;

@@ -41,7 +41,7 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
         MEM_NEW(struct quorum_cached_batch, .buf = buf, .base_offset = result.base_offset,
                 .last_offset = result.last_offset, .appended_us = quorum->env->callback_start_us);
     list_push(&quorum->listener.cache, &cached->node);
-    counters_add(quorum->env->counters, COUNTER_QUORUM_APPENDED_RECORDS,
+    counters_add(quorum->env->counters, METRIC_QUORUM_APPENDED,
                  result.last_offset - result.base_offset + 1);
     *last_offset = result.last_offset;
     return ERR_NONE;

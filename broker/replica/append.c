@@ -55,8 +55,8 @@ static void count_append(struct replica *replica, const struct log_append_result
     replica->traffic.bytes_in += (int64_t)size;
     replica->traffic.records_in += records;
     replica_mark_changed(replica);
-    counters_add_topic(counters, &replica->key.topic_id, COUNTER_BYTES_IN, (int64_t)size);
-    counters_add_topic(counters, &replica->key.topic_id, COUNTER_MESSAGES_IN, records);
+    counters_add_topic(counters, &replica->key.topic_id, METRIC_BYTES_IN, (int64_t)size);
+    counters_add_topic(counters, &replica->key.topic_id, METRIC_MESSAGES_IN, records);
 }
 
 /* A producer may reach a new leader before it retries a batch that the old one rejected.

@@ -353,7 +353,7 @@ void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, i
                  "another connection; reconnecting. If this recurs, check its disks and any "
                  "firewall or NAT between the brokers",
                  source, (long long)(env_now_ms(manager->env) - response_due_ms(fetcher)));
-        counters_add(manager->env->counters, COUNTER_OVERDUE_FETCHES, 1);
+        counters_add(manager->env->counters, METRIC_OVERDUE_FETCHES, 1);
         fetcher->overdue_doublings += fetcher->overdue_doublings < OVERDUE_DOUBLINGS_MAX;
         cancel_fetch(fetcher);
         fetcher_wake(fetcher);

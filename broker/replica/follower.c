@@ -447,7 +447,7 @@ static int32_t append_records(struct replica *replica, const struct fetch_respon
     log_set_has_followers(replica->log, false);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
-    counters_add(replica->manager->env->counters, COUNTER_REPLICATION_BYTES_IN, (int64_t)size);
+    counters_add(replica->manager->env->counters, METRIC_REPLICATION_BYTES_IN, (int64_t)size);
     if (size == 0 && legacy_message_is_valid(records->data, (size_t)records->size)) {
         follower_back_off(replica, LEGACY_MESSAGE_ERROR);
     } else if (error != ERR_NONE || next == before) {

@@ -62,7 +62,7 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
 {
     if (replica->role == REPLICA_LEADER && count != replica->isr.count) {
         counters_add(replica->manager->env->counters,
-                     count < replica->isr.count ? COUNTER_ISR_SHRINKS : COUNTER_ISR_EXPANDS, 1);
+                     count < replica->isr.count ? METRIC_ISR_SHRINKS : METRIC_ISR_EXPANDS, 1);
     }
     ASSERT(count >= 0);
     replica->isr.ids = intern_replace(&replica->manager->shared, replica->isr.ids, ids,

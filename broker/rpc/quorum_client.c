@@ -168,8 +168,8 @@ static void on_response(void *ctx, const struct client_result *reply)
     ASSERT(peer->token != 0);
     uint64_t token = peer->token;
     if (reply->frame != NULL) {
-        counters_add(peer->peers->env->counters, COUNTER_QUORUM_RESPONSES, 1);
-        counters_add(peer->peers->env->counters, COUNTER_QUORUM_BYTES_IN,
+        counters_add(peer->peers->env->counters, METRIC_QUORUM_RESPONSES, 1);
+        counters_add(peer->peers->env->counters, METRIC_QUORUM_BYTES_IN,
                      (int64_t)reply->frame->size);
     }
     clear_request(peer);
@@ -282,8 +282,8 @@ static void send_to(void *ctx, const struct quorum_outbound_request *send)
         client_request_of(send->api_key, peer->body, send->timeout_ms, on_response, peer);
     request.min_version = send->min_version;
     request.max_version = send->max_version;
-    counters_add(peers->env->counters, COUNTER_QUORUM_REQUESTS, 1);
-    counters_add(peers->env->counters, COUNTER_QUORUM_BYTES_OUT, (int64_t)peer->encoded.bytes.size);
+    counters_add(peers->env->counters, METRIC_QUORUM_REQUESTS, 1);
+    counters_add(peers->env->counters, METRIC_QUORUM_BYTES_OUT, (int64_t)peer->encoded.bytes.size);
     node_client_send(peer->client, &request);
 }
 

@@ -92,7 +92,7 @@ static void check_errors(struct self_check *self)
                 (long long)self->dead_letters);
     }
     if (update_counter(&self->remote_errors,
-                       broker->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS])) {
+                       broker->env->counters->totals[METRIC_REMOTE_FETCH_ERRORS])) {
         observe(self, NODE_REMOTE_READS, "%lld since the node started",
                 (long long)self->remote_errors);
     }

@@ -55,7 +55,7 @@ struct upload_task {
     struct err_text text;
 };
 
-static void count(const struct tiered_partition *partition, enum counter counter, int64_t amount)
+static void count(const struct tiered_partition *partition, enum metric counter, int64_t amount)
 {
     counters_add_topic(partition->tier->env->counters, &partition->key.topic_id, counter, amount);
 }
@@ -91,7 +91,7 @@ static void fail_copy(struct segment_copy *copy, const char *cause)
     err_set(&text, "cannot copy the segment at offset %lld to remote storage: %s",
             (long long)copy->segment.start_offset, cause);
     if (!copy->cancelled) {
-        count(partition, COUNTER_REMOTE_COPY_ERRORS, 1);
+        count(partition, METRIC_REMOTE_COPY_ERRORS, 1);
         tiered_partition_fail(partition, &partition->copy_backoff, &text);
     }
     end_copy(copy);
@@ -183,7 +183,7 @@ static void on_finish_written(struct remote_request *request, enum err error, co
                   "copied offsets %lld to %lld (%d bytes) to remote storage as segment %s",
                   (long long)copy->segment.start_offset, (long long)copy->segment.end_offset,
                   copy->segment.size_bytes, UUID_TEXT(&copy->segment.id));
-    count(partition, COUNTER_REMOTE_COPY_BYTES, copy->segment.size_bytes);
+    count(partition, METRIC_REMOTE_COPY_BYTES, copy->segment.size_bytes);
     tier_reset_backoff(&partition->copy_backoff);
     end_copy(copy);
 }
@@ -270,7 +270,7 @@ static void on_start_written(struct remote_request *request, enum err error, con
     upload->event_timestamp_ms = env_timestamp_ms(tier->env);
     upload->broker_id = tier->config.settings->node_id;
     copy->step = COPY_UPLOADING;
-    count(copy->partition, COUNTER_REMOTE_COPY_REQUESTS, 1);
+    count(copy->partition, METRIC_REMOTE_COPY_REQUESTS, 1);
     tier_submit(tier, ENV_WORKER_REMOTE_COPY, &task->task);
 }
 

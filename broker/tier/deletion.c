@@ -170,9 +170,9 @@ static void delete_finished(void *ctx)
     struct delete_task *task = ctx;
     struct tiered_partition *partition = task->deletion->partition;
     struct counters *counters = partition->tier->env->counters;
-    counters_add_topic(counters, &partition->key.topic_id, COUNTER_REMOTE_DELETE_REQUESTS,
+    counters_add_topic(counters, &partition->key.topic_id, METRIC_REMOTE_DELETE_REQUESTS,
                        task->requests);
-    counters_add_topic(counters, &partition->key.topic_id, COUNTER_REMOTE_DELETE_ERRORS,
+    counters_add_topic(counters, &partition->key.topic_id, METRIC_REMOTE_DELETE_ERRORS,
                        task->errors);
     if (task->errors > 0) {
         tier_note_store_error(partition->tier);

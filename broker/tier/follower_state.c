@@ -56,7 +56,7 @@ static void finish(struct follower_state_load *load, struct log_remote_state *st
     void *ctx = load->ctx;
     if (state == NULL) {
         counters_add_topic(load->tier->env->counters, &load->remote->topic_id,
-                           COUNTER_REMOTE_BUILD_STATE_ERRORS, 1);
+                           METRIC_REMOTE_BUILD_STATE_ERRORS, 1);
     }
     follower_state_cancel(load);
     done(ctx, state, why);
@@ -194,7 +194,7 @@ struct follower_state_load *follower_state_load(const struct tiered_partition *p
         .ctx = ctx,
         .timer.fire = start_when_verified,
         .sync.done = on_synced};
-    counters_add_topic(tier->env->counters, &remote->topic_id, COUNTER_REMOTE_BUILD_STATE_REQUESTS,
+    counters_add_topic(tier->env->counters, &remote->topic_id, METRIC_REMOTE_BUILD_STATE_REQUESTS,
                        1);
     start_when_verified(&load->timer);
     return load;

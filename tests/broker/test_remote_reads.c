@@ -477,7 +477,7 @@ static void test_more_partitions_than_the_cache_holds(void **state)
         records += more;
     }
     const int64_t *totals = sim_node_env(brokers_get(f->cluster, 1)->node)->counters->totals;
-    assert_true(totals[COUNTER_REMOTE_FETCH_BYTES] < PARTITIONS_MAX * 201000 * 11 / 10);
+    assert_true(totals[METRIC_REMOTE_FETCH_BYTES] < PARTITIONS_MAX * 201000 * 11 / 10);
     raw_conn_free(small.conn);
     fixture_free(f);
 }

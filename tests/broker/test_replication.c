@@ -174,7 +174,7 @@ static void slow_syncs(int32_t id, int64_t ms)
     sim_disk_latency(server(id)->node, SIM_SYNC, latency);
 }
 
-static int64_t total(int32_t id, enum counter counter)
+static int64_t total(int32_t id, enum metric counter)
 {
     return server(id)->broker->env->counters->totals[counter];
 }
@@ -362,7 +362,7 @@ static void test_stalled_follower_leaves_and_returns(void **state)
     (void)state;
     sim_node_stall(server(3)->node, INT64_C(1800) * LAG_MS);
     produce(0, 1, 100);
-    assert_int_equal(total(1, COUNTER_ISR_SHRINKS) > 0, true);
+    assert_int_equal(total(1, METRIC_ISR_SHRINKS) > 0, true);
     /* The follower must catch up while the producer keeps writing. */
     for (int i = 0; isr_count(0) < BROKERS; i++) {
         assert_in_range(i, 0, 1000);

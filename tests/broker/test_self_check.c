@@ -54,9 +54,9 @@ static void test_gauges_and_counters(UNUSED void **state)
     facts.open_files_percent = 61;
     assert_int_equal(run(t, b, 6000), 1 << NODE_FILES_LOW);
     facts.open_files_percent = 0;
-    b->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS]++;
+    b->env->counters->totals[METRIC_REMOTE_FETCH_ERRORS]++;
     assert_int_equal(run(t, b, MINUTE_MS), 0);
-    b->env->counters->totals[COUNTER_REMOTE_FETCH_ERRORS]++;
+    b->env->counters->totals[METRIC_REMOTE_FETCH_ERRORS]++;
     ((struct share_statistics *)(uintptr_t)shares_statistics(b->api.shares))
         ->dead_letters_dropped++;
     assert_int_equal(run(t, b, 9 * MINUTE_MS), 1 << NODE_REMOTE_READS | 1 << NODE_DEAD_LETTERS);

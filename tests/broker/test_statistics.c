@@ -409,7 +409,7 @@ static void test_console_fetches_are_not_consumer_traffic(void **state)
         const struct describe_statistics_response *r = ask(&(struct console){.broker = b}, ALL);
         assert_int_equal(r->broker->bytes_out, i * bytes);
         assert_int_equal(partition_in(r, "t", 0)->bytes_out, i * bytes);
-        assert_int_equal(b->broker->env->counters->totals[COUNTER_BYTES_OUT], (i + 1) * bytes);
+        assert_int_equal(b->broker->env->counters->totals[METRIC_BYTES_OUT], (i + 1) * bytes);
         raw_conn_free(conns[i]);
     }
     one_broker_free(b);

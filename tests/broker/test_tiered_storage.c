@@ -70,7 +70,7 @@ static void copies_closed_segments_and_every_replica_deletes_its_own(void **stat
     assert_int_equal(status.remote_bytes, 3 * SEGMENT * status.local_only_bytes);
     assert_null(status.failure.message);
     const struct counters *counters = brokers_get(t, leader)->broker->env->counters;
-    assert_int_equal(counters->totals[COUNTER_REMOTE_COPY_BYTES], status.remote_bytes);
+    assert_int_equal(counters->totals[METRIC_REMOTE_COPY_BYTES], status.remote_bytes);
 
     /* The next leader continues where this one stopped. */
     brokers_kill(t, leader);

@@ -496,8 +496,8 @@ static void free_broker(struct server *server)
     const struct counters *counters = sim_node_env(server->node)->counters;
     if (counters != NULL) {
         server->simulation->stats->tiering.rebuilt_followers +=
-            (uint64_t)(counters->totals[COUNTER_REMOTE_BUILD_STATE_REQUESTS] -
-                       counters->totals[COUNTER_REMOTE_BUILD_STATE_ERRORS]);
+            (uint64_t)(counters->totals[METRIC_REMOTE_BUILD_STATE_REQUESTS] -
+                       counters->totals[METRIC_REMOTE_BUILD_STATE_ERRORS]);
     }
     broker_free(server->broker);
     server->broker = NULL;

@@ -252,10 +252,10 @@ void statistics_begin_broker(struct statistics_call *call)
     struct describe_statistics_response_broker *out = arena_alloc(&request->arena, sizeof *out);
     *out = (struct describe_statistics_response_broker){
         .version = wire_str(version_string()),
-        .bytes_in = totals[COUNTER_BYTES_IN],
-        .bytes_out = totals[COUNTER_BYTES_OUT] - totals[COUNTER_CONSOLE_BYTES_OUT],
-        .replication_bytes_in = totals[COUNTER_REPLICATION_BYTES_IN],
-        .replication_bytes_out = totals[COUNTER_REPLICATION_BYTES_OUT]};
+        .bytes_in = totals[METRIC_BYTES_IN],
+        .bytes_out = totals[METRIC_BYTES_OUT] - totals[METRIC_CONSOLE_BYTES_OUT],
+        .replication_bytes_in = totals[METRIC_REPLICATION_BYTES_IN],
+        .replication_bytes_out = totals[METRIC_REPLICATION_BYTES_OUT]};
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);

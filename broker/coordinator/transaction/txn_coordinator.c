@@ -45,7 +45,7 @@ static void abort_timed_out(struct coordinator_turn *turn)
             shard->abort_failed = true;
             continue;
         }
-        counters_add(env->counters, COUNTER_TRANSACTION_TIMEOUTS, 1);
+        counters_add(env->counters, METRIC_TRANSACTION_TIMEOUTS, 1);
         env_info(env,
                  "transaction %s: aborting because producer %lld exceeded its "
                  "transaction.timeout.ms of %d",

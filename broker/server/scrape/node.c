@@ -38,21 +38,18 @@ static int broker_state(const struct broker *broker)
     }
 }
 
+static void add_counters(const struct broker *broker, struct samples *out, enum metric first,
+                         enum metric last)
+{
+    samples_add_range(out, first, last, NULL, &broker->env->counters->totals[first]);
+}
+
 void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values)
 {
-    static const enum metric metrics[] = {
-        [COUNTER_MESSAGES_IN] = METRIC_MESSAGES_IN,
-        [COUNTER_BYTES_IN] = METRIC_BYTES_IN,
-        [COUNTER_BYTES_OUT] = METRIC_BYTES_OUT,
-        [COUNTER_PRODUCE_REQUESTS] = METRIC_PRODUCE_REQUESTS,
-        [COUNTER_FAILED_PRODUCE_REQUESTS] = METRIC_FAILED_PRODUCE_REQUESTS,
-        [COUNTER_FETCH_REQUESTS] = METRIC_FETCH_REQUESTS,
-        [COUNTER_FAILED_FETCH_REQUESTS] = METRIC_FAILED_FETCH_REQUESTS,
-    };
-    for (size_t i = 0; i < ARRAY_LENGTH(metrics); i++) {
-        samples_add(scrape->samples, metrics[i], labels, values[i]);
-    }
-    scrape_add_remote_traffic(scrape, labels, values);
+    samples_add_range(scrape->samples, METRIC_MESSAGES_IN, METRIC_FAILED_FETCH_REQUESTS, labels,
+                      values);
+    scrape_add_remote_traffic(scrape, labels,
+                              &values[TOPIC_COUNTER_INDEX(METRIC_REMOTE_COPY_BYTES)]);
 }
 
 static void add_link(void *ctx, const struct replication_link *link)
@@ -105,14 +102,11 @@ static void add_broker(struct scrape *scrape)
     const int64_t *totals = broker->env->counters->totals;
     samples_add(out, METRIC_BROKER_STATE, NULL, broker_state(broker));
     add_broker_info(broker, out);
-    scrape_add_traffic(scrape, NULL, totals);
-    samples_add(out, METRIC_REPLICATION_BYTES_IN, NULL, totals[COUNTER_REPLICATION_BYTES_IN]);
-    samples_add(out, METRIC_REPLICATION_BYTES_OUT, NULL, totals[COUNTER_REPLICATION_BYTES_OUT]);
-    samples_add(out, METRIC_ISR_SHRINKS, NULL, totals[COUNTER_ISR_SHRINKS]);
-    samples_add(out, METRIC_ISR_EXPANDS, NULL, totals[COUNTER_ISR_EXPANDS]);
-    samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[COUNTER_OVERDUE_FETCHES]);
-    samples_add(out, METRIC_FETCH_SESSION_EVICTIONS, NULL, totals[COUNTER_FETCH_SESSION_EVICTIONS]);
-    samples_add(out, METRIC_TRANSACTION_TIMEOUTS, NULL, totals[COUNTER_TRANSACTION_TIMEOUTS]);
+    scrape_add_traffic(scrape, NULL, &totals[METRIC_MESSAGES_IN]);
+    add_counters(broker, out, METRIC_REPLICATION_BYTES_IN, METRIC_ISR_EXPANDS);
+    samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[METRIC_OVERDUE_FETCHES]);
+    samples_add(out, METRIC_FETCH_SESSION_EVICTIONS, NULL, totals[METRIC_FETCH_SESSION_EVICTIONS]);
+    samples_add(out, METRIC_TRANSACTION_TIMEOUTS, NULL, totals[METRIC_TRANSACTION_TIMEOUTS]);
     struct batch_cache_stats cache = batch_cache_stats(broker->batch_cache);
     samples_add(out, METRIC_CACHE_HITS, NULL, (int64_t)cache.hits);
     samples_add(out, METRIC_CACHE_MISSES, NULL, (int64_t)cache.misses);
@@ -238,13 +232,7 @@ static struct recent_timing recent_times(const struct broker *broker, enum timed
 
 static void add_quorum_activity(const struct broker *broker, struct samples *out)
 {
-    const int64_t *totals = broker->env->counters->totals;
-    samples_add(out, METRIC_QUORUM_APPENDED, NULL, totals[COUNTER_QUORUM_APPENDED_RECORDS]);
-    samples_add(out, METRIC_QUORUM_FETCHED, NULL, totals[COUNTER_QUORUM_FETCHED_RECORDS]);
-    samples_add(out, METRIC_QUORUM_REQUESTS, NULL, totals[COUNTER_QUORUM_REQUESTS]);
-    samples_add(out, METRIC_QUORUM_BYTES_OUT, NULL, totals[COUNTER_QUORUM_BYTES_OUT]);
-    samples_add(out, METRIC_QUORUM_RESPONSES, NULL, totals[COUNTER_QUORUM_RESPONSES]);
-    samples_add(out, METRIC_QUORUM_BYTES_IN, NULL, totals[COUNTER_QUORUM_BYTES_IN]);
+    add_counters(broker, out, METRIC_QUORUM_APPENDED, METRIC_QUORUM_BYTES_IN);
     /* Unlike Kafka, an idle cluster commits nothing, so the recent period is often empty. */
     const struct timing *timings = broker->env->counters->timings;
     struct recent_timing recent = recent_times(broker, TIMED_QUORUM_COMMIT);
@@ -291,13 +279,11 @@ static void add_quorum(const struct broker *broker, struct samples *out)
 
 static void add_controller(const struct broker *broker, bool is_open, struct samples *out)
 {
-    const struct counters *counters = broker->env->counters;
     samples_add(out, METRIC_ACTIVE_CONTROLLER, NULL,
                 is_open && controller_active(broker->controller));
     int64_t gap_ms = is_open ? controller_longest_ping_gap_ms(broker->controller) : 0;
     samples_add_real(out, METRIC_LONGEST_PING_GAP, NULL, (double)gap_ms / 1000);
-    samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL, counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
-    samples_add(out, METRIC_METADATA_ERRORS, NULL, counters->totals[COUNTER_METADATA_ERRORS]);
+    add_counters(broker, out, METRIC_UNCLEAN_ELECTIONS, METRIC_METADATA_ERRORS);
     /* Kafka keeps this age small with a NoOpRecord every 500 ms, which Barnabas does not write. */
     if (is_open && quorum_leader(broker->quorum) >= 0 && quorum_caught_up(broker->quorum)) {
         samples_add(out, METRIC_APPLIED_RECORD_LAG, NULL, 0);

@@ -150,9 +150,11 @@ static bool begin_next_topic(struct scrape *scrape)
     scrape->totals[METRIC_TOPICS]++;
     const int64_t *traffic = counters_of_topic(scrape->broker->env->counters, &topic->id);
     if (traffic != NULL &&
-        scrape_admit(scrape, SECTION_TOPICS, at->labels, COUNTER_REMOTE_COPY_BYTES,
-                     traffic[COUNTER_BYTES_IN] + traffic[COUNTER_BYTES_OUT] +
-                         traffic[COUNTER_FAILED_PRODUCE_REQUESTS])) {
+        scrape_admit(scrape, SECTION_TOPICS, at->labels,
+                     TOPIC_COUNTER_INDEX(METRIC_REMOTE_COPY_BYTES),
+                     traffic[TOPIC_COUNTER_INDEX(METRIC_BYTES_IN)] +
+                         traffic[TOPIC_COUNTER_INDEX(METRIC_BYTES_OUT)] +
+                         traffic[TOPIC_COUNTER_INDEX(METRIC_FAILED_PRODUCE_REQUESTS)])) {
         scrape_add_traffic(scrape, at->labels, traffic);
     }
     return true;

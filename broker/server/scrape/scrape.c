@@ -102,7 +102,5 @@ void scrape_finish(struct broker *broker)
 
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last)
 {
-    for (enum metric metric = first; metric <= last; metric++) {
-        samples_add(scrape->samples, metric, NULL, scrape->totals[metric]);
-    }
+    samples_add_range(scrape->samples, first, last, NULL, &scrape->totals[first]);
 }

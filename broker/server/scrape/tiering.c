@@ -1,35 +1,19 @@
 /* The metrics of tiered storage. As in Kafka, a broker's gauges cover the partitions that it leads,
  * so their sum over all brokers counts each remote segment once. */
-#include "broker/metrics/counters.h"
 #include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/tier/reads.h"
 
-static const enum metric counter_metrics[TOPIC_COUNTERS] = {
-    [COUNTER_REMOTE_COPY_BYTES] = METRIC_REMOTE_COPY_BYTES,
-    [COUNTER_REMOTE_COPY_REQUESTS] = METRIC_REMOTE_COPY_REQUESTS,
-    [COUNTER_REMOTE_COPY_ERRORS] = METRIC_REMOTE_COPY_ERRORS,
-    [COUNTER_REMOTE_DELETE_REQUESTS] = METRIC_REMOTE_DELETE_REQUESTS,
-    [COUNTER_REMOTE_DELETE_ERRORS] = METRIC_REMOTE_DELETE_ERRORS,
-    [COUNTER_REMOTE_FETCH_BYTES] = METRIC_REMOTE_FETCH_BYTES,
-    [COUNTER_REMOTE_FETCH_REQUESTS] = METRIC_REMOTE_FETCH_REQUESTS,
-    [COUNTER_REMOTE_FETCH_ERRORS] = METRIC_REMOTE_FETCH_ERRORS,
-    [COUNTER_REMOTE_BUILD_STATE_REQUESTS] = METRIC_REMOTE_BUILD_STATE_REQUESTS,
-    [COUNTER_REMOTE_BUILD_STATE_ERRORS] = METRIC_REMOTE_BUILD_STATE_ERRORS,
-};
-
 void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *labels,
                                const int64_t *values)
 {
-    bool is_used = labels == NULL && scrape->broker->tier != NULL;
-    for (int i = COUNTER_REMOTE_COPY_BYTES; i < TOPIC_COUNTERS; i++) {
-        is_used = is_used || values[i] != 0;
-    }
-    is_used = is_used && (labels == NULL || scrape_admit(scrape, SECTION_TOPICS, labels,
-                                                         TOPIC_COUNTERS - COUNTER_REMOTE_COPY_BYTES,
-                                                         1 + values[COUNTER_REMOTE_COPY_BYTES]));
-    for (int i = COUNTER_REMOTE_COPY_BYTES; is_used && i < TOPIC_COUNTERS; i++) {
-        samples_add(scrape->samples, counter_metrics[i], labels, values[i]);
+    enum { COUNT = METRIC_REMOTE_BUILD_STATE_ERRORS - METRIC_REMOTE_COPY_BYTES + 1 };
+    bool is_used = (labels == NULL && scrape->broker->tier != NULL) ||
+                   ARRAY_ANY(value, values, COUNT, *value != 0);
+    if (is_used &&
+        (labels == NULL || scrape_admit(scrape, SECTION_TOPICS, labels, COUNT, 1 + values[0]))) {
+        samples_add_range(scrape->samples, METRIC_REMOTE_COPY_BYTES,
+                          METRIC_REMOTE_BUILD_STATE_ERRORS, labels, values);
     }
 }
 
@@ -77,9 +61,9 @@ void scrape_end_tiered_topic(struct scrape *scrape)
                     at->tiering_gauges[METRIC_REMOTE_COPY_LAG_BYTES - METRIC_REMOTE_SIZE];
     bool is_admitted = at->leads_tiered_partition &&
                        scrape_admit(scrape, SECTION_TOPICS, at->labels, TIERING_GAUGES, 1 + bytes);
-    for (int i = 0; is_admitted && i < TIERING_GAUGES; i++) {
-        samples_add(scrape->samples, (enum metric)(METRIC_REMOTE_SIZE + i), at->labels,
-                    at->tiering_gauges[i]);
+    if (is_admitted) {
+        samples_add_range(scrape->samples, METRIC_REMOTE_SIZE, METRIC_REMOTE_FAILING_PARTITIONS,
+                          at->labels, at->tiering_gauges);
     }
     scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_REMOTE_FAILING_PARTITIONS, at->labels,
                      -1, is_admitted ? 0 : at->tiering_gauges[TIERING_GAUGES - 1]);

@@ -10,7 +10,7 @@ bool reader_may_warn(struct remote_reader *reader)
     return reader->warnings.count <= WARNINGS_PER_INTERVAL;
 }
 
-static void count(const struct cached_segment *segment, enum counter counter, int64_t amount)
+static void count(const struct cached_segment *segment, enum metric counter, int64_t amount)
 {
     counters_add_topic(segment->reader->env->counters, &segment->key.partition.topic_id, counter,
                        amount);
@@ -20,7 +20,7 @@ void reader_count_error(struct cached_segment *segment, const char *message)
 {
     struct env *env = segment->reader->env;
     int32_t partition = segment->key.partition.partition;
-    count(segment, COUNTER_REMOTE_FETCH_ERRORS, 1);
+    count(segment, METRIC_REMOTE_FETCH_ERRORS, 1);
     if (logger_limit_is_first(&segment->warnings, env_now_ms(env), WARNING_INTERVAL_MS) &&
         reader_may_warn(segment->reader)) {
         logger_partition(env_logger(env), LOGGER_WARN, segment->topic, partition,
@@ -75,8 +75,8 @@ void download_end(struct download *download)
 {
     struct cached_segment *segment = download->segment;
     struct remote_reader *reader = segment->reader;
-    count(segment, COUNTER_REMOTE_FETCH_REQUESTS, 1);
-    count(segment, COUNTER_REMOTE_FETCH_BYTES, download->downloaded_bytes);
+    count(segment, METRIC_REMOTE_FETCH_REQUESTS, 1);
+    count(segment, METRIC_REMOTE_FETCH_BYTES, download->downloaded_bytes);
     if (download->uses_quota) {
         (void)remote_reader_charge(reader, download->downloaded_bytes);
     }

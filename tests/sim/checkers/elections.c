@@ -74,7 +74,7 @@ struct election_checker {
 
 static int64_t unclean_count(const struct server *server)
 {
-    return server->broker->env->counters->totals[COUNTER_UNCLEAN_ELECTIONS];
+    return server->broker->env->counters->totals[METRIC_UNCLEAN_ELECTIONS];
 }
 
 /* Returns the log of broker `id` if the controller could elect it, and it had stopped changing. */

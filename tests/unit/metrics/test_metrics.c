@@ -30,8 +30,10 @@ static struct bytes reference_page(void)
                          "\n## %s\n\n| Name | Type | Labels | Meaning |\n|---|---|---|---|\n",
                          def->section);
         }
-        bytes_printf(&page, "| `%s` | %s | %s | %s |\n", def->name, def->type, def->labels,
-                     def->help);
+        if (def->readers != METRIC_FOR_API) {
+            bytes_printf(&page, "| `%s` | %s | %s | %s |\n", def->name, def->type, def->labels,
+                         def->help);
+        }
     }
     return page;
 }
