@@ -110,6 +110,8 @@ struct api_context {
     void (*relay)(struct request *request);           /* Handles the private Relay API. */
     void (*describe_links)(void *ctx, struct request *request);
     void (*describe_metrics)(struct request *request); /* Handles STATISTICS_METRICS. */
+    /* Returns the `numbers` of dirs[dir_index], or of the node for -1, in the request's arena. */
+    struct wire_bytes (*render_numbers)(struct request *request, int dir_index);
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */

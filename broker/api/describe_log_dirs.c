@@ -1,10 +1,9 @@
 /* DescribeLogDirs (KIP-113, KIP-827, KIP-1066) returns the replicas, future replicas and disk usage
- * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
- * for a client that asks for them. */
+ * of each log directory. Private tagged fields add the damaged ranges, the scrubber's progress and
+ * the directory's numbers for a client that asks for them. */
 #include "broker/api/handlers.h"
 #include "broker/config/broker_config.h"
 #include "broker/config/cordoned_dirs.h"
-#include "broker/log/dir/dir_account.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"
@@ -139,20 +138,13 @@ static void add_conflict(struct request *request, const struct replica *replica,
 static struct describe_log_dirs_response_integrity *describe_integrity(struct request *request,
                                                                        const struct log_dir *dir)
 {
-    struct log_damage_stats stats = log_dir_damage_stats(dir);
     struct log_scrub_progress scrub = log_dir_scrub_progress(dir);
     struct describe_log_dirs_response_integrity *out = arena_alloc(&request->arena, sizeof *out);
-    *out = (struct describe_log_dirs_response_integrity){.found_count = stats.found,
-                                                         .repaired_count = stats.repaired,
-                                                         .skipped_count = stats.skipped,
-                                                         .repaired_bytes = stats.repaired_bytes,
-                                                         .rebuilt_files = stats.rebuilt_files,
-                                                         .scrub_enabled = scrub.enabled,
-                                                         .scrub_checked_bytes = scrub.checked_bytes,
-                                                         .scrub_total_bytes = scrub.total_bytes,
-                                                         .scrub_completed_ms =
-                                                             scrub.last_completed_ms};
-    out->conflict_topic = wire_str("");
+    wire_struct_defaults(&wire_struct_describe_log_dirs_response_integrity, out);
+    out->scrub_enabled = scrub.enabled;
+    out->scrub_checked_bytes = scrub.checked_bytes;
+    out->scrub_total_bytes = scrub.total_bytes;
+    out->scrub_completed_ms = scrub.last_completed_ms;
     return out;
 }
 
@@ -235,15 +227,7 @@ void api_describe_log_dirs(struct request *request)
         result->is_cordoned = api_dir_is_cordoned(api, api->dirs[i]);
         if (body->include_integrity) {
             result->integrity = describe_integrity(request, api->dirs[i]);
-            struct disk_account account = dir_account_of(api->dirs[i]);
-            result->account = arena_alloc(&request->arena, sizeof *result->account);
-            *result->account =
-                (struct describe_log_dirs_response_account){DISK_ACCOUNT_FIELDS(account)};
-            const struct disk_load *load = disk_monitor_load(api->statistics.disks, i);
-            if (load != NULL) {
-                struct describe_log_dirs_response_load copy = {DISK_LOAD_FIELDS(*load)};
-                result->load = arena_dup(&request->arena, &copy, sizeof copy);
-            }
+            result->numbers = api->render_numbers(request, i);
         }
     }
     sort_requested(request, listing);

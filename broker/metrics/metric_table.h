@@ -1,4 +1,5 @@
-/* The definitions of all metrics. The endpoint and docs/metrics.md are generated from this table.
+/* The definitions of all metrics. The endpoint, the numbers of the statistics API and
+ * docs/metrics.md are generated from this table.
  *
  * A name that begins with kafka_ must be one that Kafka's exporters produce; see
  * tests/integration/kafka_metric_names.txt. Our own names follow the Prometheus conventions. */
@@ -149,9 +150,9 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_MESSAGES_IN, "kafka_server_brokertopicmetrics_messagesin_total", "counter", "topic",  \
       "Records appended as leader.", "Traffic")                                                    \
     X(METRIC_BYTES_IN, "kafka_server_brokertopicmetrics_bytesin_total", "counter", "topic",        \
-      "Bytes appended as leader.")                                                                 \
+      "Bytes appended as leader.", ALSO_API)                                                       \
     X(METRIC_BYTES_OUT, "kafka_server_brokertopicmetrics_bytesout_total", "counter", "topic",      \
-      "Bytes of records sent to consumers.")                                                       \
+      "Bytes of records sent to consumers.", ALSO_API)                                             \
     X(METRIC_PRODUCE_REQUESTS, "kafka_server_brokertopicmetrics_totalproducerequests_total",       \
       "counter", "topic", "Partitions in Produce requests.")                                       \
     X(METRIC_FAILED_PRODUCE_REQUESTS,                                                              \
@@ -247,9 +248,9 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_REASSIGNING, "kafka_server_replicamanager_reassigningpartitions", "gauge", "",        \
       "Led partitions that are being reassigned.")                                                 \
     X(METRIC_REPLICATION_BYTES_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total",     \
-      "counter", "", "Bytes of records fetched from leaders.")                                     \
+      "counter", "", "Bytes of records fetched from leaders.", ALSO_API)                           \
     X(METRIC_REPLICATION_BYTES_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total",   \
-      "counter", "", "Bytes of records sent to followers.")                                        \
+      "counter", "", "Bytes of records sent to followers.", ALSO_API)                              \
     X(METRIC_ISR_SHRINKS, "kafka_server_replicamanager_isrshrinks_total", "counter", "",           \
       "Times that the ISR of a led partition shrank.")                                             \
     X(METRIC_ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", "counter", "",           \
@@ -307,19 +308,37 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "The size of the volume of an online log directory.")                                        \
     X(METRIC_DIR_USED, "barnabas_log_dir_used_bytes", "gauge", "path, use",                        \
       "Space on the volume that is neither free nor reclaimable: live, overhead, set_aside or "    \
-      "other.")                                                                                    \
+      "other.",                                                                                    \
+      ALSO_API)                                                                                    \
     X(METRIC_DIR_RECLAIMABLE, "barnabas_log_dir_reclaimable_bytes", "gauge", "path",               \
-      "Data on the volume that the broker erases before it refuses a write.")                      \
+      "Data on the volume that the broker erases before it refuses a write.", ALSO_API)            \
     X(METRIC_DIR_PROMISED, "barnabas_log_dir_promised_bytes", "gauge", "path",                     \
-      "What running moves and restores have yet to write to the volume.")                          \
+      "What running moves and restores have yet to write to the volume.", ALSO_API)                \
     X(METRIC_DIR_WAITING, "barnabas_log_dir_waiting_bytes", "gauge", "path",                       \
-      "What the moves and restores that wait for space on the volume have yet to write.")          \
+      "What the moves and restores that wait for space on the volume have yet to write.",          \
+      ALSO_API)                                                                                    \
     X(METRIC_DIR_STALL, "barnabas_log_dir_stall_seconds", "gauge", "path",                         \
       "The age of the oldest unfinished file operation in a log directory.")                       \
     X(METRIC_DIR_HUNG, "barnabas_log_dir_hung", "gauge", "path",                                   \
       "1 while a log directory exceeds log.dir.hang.timeout.ms.")                                  \
     X(METRIC_DIR_AT_LIMIT, "barnabas_log_dir_at_limit", "gauge", "path",                           \
       "1 while requests queue at the device of a log directory. Absent if that is unknown.")       \
+    X(METRIC_DIR_RESERVED, "barnabas_log_dir_reserved_bytes", "gauge", "path",                     \
+      "Free space that only the metadata log may use.", API_ONLY)                                  \
+    X(METRIC_DIR_REASSIGNED, "barnabas_log_dir_reassigned_bytes", "gauge", "path",                 \
+      "The part of the promised space that is for reassignments.", API_ONLY)                       \
+    X(METRIC_DIR_GROWTH, "barnabas_log_dir_growth_bytes_per_hour", "gauge", "path",                \
+      "The recent loss of available space, or 0.", API_ONLY)                                       \
+    X(METRIC_DIR_VOLUME, "barnabas_log_dir_volume", "gauge", "path",                               \
+      "Equal for the directories that share a volume, or 0 if that is unknown.", API_ONLY)         \
+    X(METRIC_DIR_VERDICT, "barnabas_log_dir_load_verdict", "gauge", "path",                        \
+      "The enum disk_verdict. The load is absent without block statistics.", API_ONLY)             \
+    X(METRIC_DIR_REQUEST_RATE, "barnabas_log_dir_requests_per_second", "gauge", "path",            \
+      "Recent reads and writes of all processes on the device.", API_ONLY)                         \
+    X(METRIC_DIR_BYTE_RATE, "barnabas_log_dir_bytes_per_second", "gauge", "path", "Their size.",   \
+      API_ONLY)                                                                                    \
+    X(METRIC_DIR_REQUEST_TIME, "barnabas_log_dir_request_seconds", "gauge", "path",                \
+      "Their mean time, including the queue.", API_ONLY)                                           \
     X(METRIC_JOURNAL_COMMITS, "barnabas_journal_commits_total", "counter", "path",                 \
       "Group commits that went through the write-ahead journal.")                                  \
     X(METRIC_JOURNAL_BYTES, "barnabas_journal_written_bytes_total", "counter", "path",             \
@@ -360,15 +379,15 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_SET_ASIDE_ERASED_BYTES, "barnabas_set_aside_erased_bytes_total", "counter", "path",   \
       "The size of the erased items.")                                                             \
     X(METRIC_DAMAGE_FOUND, "barnabas_damage_found_total", "counter", "path",                       \
-      "Damaged ranges that were found in a log directory.")                                        \
+      "Damaged ranges that were found in a log directory.", ALSO_API)                              \
     X(METRIC_DAMAGE_REPAIRED, "barnabas_damage_repaired_total", "counter", "path",                 \
-      "Damaged ranges that were repaired.")                                                        \
+      "Damaged ranges that were repaired.", ALSO_API)                                              \
     X(METRIC_DAMAGE_REPAIRED_BYTES, "barnabas_damage_repaired_bytes_total", "counter", "path",     \
-      "Bytes of batches that repairs have put in place.")                                          \
+      "Bytes of batches that repairs have put in place.", ALSO_API)                                \
     X(METRIC_DAMAGE_SKIPPED, "barnabas_damage_skipped_total", "counter", "path",                   \
-      "Damaged ranges whose records an operator has given up.")                                    \
+      "Damaged ranges whose records an operator has given up.", ALSO_API)                          \
     X(METRIC_REBUILT_FILES, "barnabas_damage_rebuilt_files_total", "counter", "path",              \
-      "Indexes and other derived files that were rebuilt from the segments.")                      \
+      "Indexes and other derived files that were rebuilt from the segments.", ALSO_API)            \
     X(METRIC_SCRUB_RUNNING, "barnabas_scrub_running", "gauge", "path",                             \
       "1 during a pass of the scrubber, and 0 between passes. The scrub metrics are absent while " \
       "it is disabled.")                                                                           \

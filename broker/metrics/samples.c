@@ -67,6 +67,10 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
 
 static void append_sample(struct samples *samples, enum metric metric, struct sample sample)
 {
+    if (metric_table[metric].readers ==
+        (samples->is_for_api ? METRIC_FOR_SCRAPE : METRIC_FOR_API)) {
+        return;
+    }
     struct sample_block *block = samples->last[metric];
     if (block == NULL || block->count == BLOCK_SAMPLES) {
         struct sample_block **link = block != NULL ? &block->next : &samples->first[metric];
@@ -210,8 +214,10 @@ void samples_render(const struct samples *samples, struct samples_cursor *cursor
             }
         } else if (samples->first[cursor->metric] != NULL) {
             cursor->block = samples->first[cursor->metric];
-            bytes_printf(out, "# HELP %s %s\n# TYPE %s %s\n", def->name, def->help, def->name,
-                         def->type);
+            if (!samples->is_for_api) {
+                bytes_printf(out, "# HELP %s %s\n# TYPE %s %s\n", def->name, def->help, def->name,
+                             def->type);
+            }
         }
         cursor->metric += cursor->block == NULL;
     }

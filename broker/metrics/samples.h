@@ -22,6 +22,8 @@ struct samples {
     struct sample_block *first[METRICS];
     struct sample_block *last[METRICS];
     int64_t work; /* An estimate of the effort so far, in units of adding one sample. */
+    /* If set, only the metrics of the statistics API are kept, and rendered without comments. */
+    bool is_for_api;
 };
 
 /* A label is repeated in many lines, and clients choose some values, such as group ids. */

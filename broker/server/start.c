@@ -21,6 +21,7 @@
 #include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/scrape/metrics_request.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
@@ -510,6 +511,7 @@ static void init_api(struct broker *broker)
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
         .describe_metrics = metrics_request_handle,
+        .render_numbers = scrape_render_numbers,
         .relay = relay_handle,
         .ping = failure_detector_handle_ping,
         .describe_links = link_probes_describe,

@@ -30,16 +30,6 @@ struct disk_account {
     int64_t volume; /* Equal for a broker's directories that share the disk; 0 if unknown. */
 };
 
-#define DISK_ACCOUNT_FIELD(from, name) .name = MIN(MAX((from).name, 0), INT64_C(1) << 52)
-/* Initializes an account from a message's `account` struct, or the reverse. The messages have the
- * total and the free bytes elsewhere. */
-#define DISK_ACCOUNT_FIELDS(from)                                                                  \
-    DISK_ACCOUNT_FIELD(from, live_bytes), DISK_ACCOUNT_FIELD(from, overhead_bytes),                \
-        DISK_ACCOUNT_FIELD(from, set_aside_bytes), DISK_ACCOUNT_FIELD(from, reclaimable_bytes),    \
-        DISK_ACCOUNT_FIELD(from, reserved_bytes), DISK_ACCOUNT_FIELD(from, promised_bytes),        \
-        DISK_ACCOUNT_FIELD(from, reassigned_bytes), DISK_ACCOUNT_FIELD(from, waiting_bytes),       \
-        DISK_ACCOUNT_FIELD(from, growth_bytes_per_hour), DISK_ACCOUNT_FIELD(from, volume)
-
 enum disk_work {
     DISK_WORK_MOVE,         /* A move or a new partition, which may displace reclaimable data. */
     DISK_WORK_REASSIGNMENT, /* The same, if the caller counts the running reassignments itself. */

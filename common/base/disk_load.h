@@ -1,5 +1,5 @@
 /* The recent load on the device of a log directory, from all processes. A broker measures it
- * (broker/metrics/disk_monitor.h) and reports it in DescribeLogDirs and DescribeStatistics. */
+ * (broker/metrics/disk_monitor.h) and reports it among the directory's numbers. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -13,8 +13,3 @@ struct disk_load {
     int64_t bytes_per_second;
     int64_t wait_us; /* The mean time of a request, including its time in the queue. */
 };
-
-/* Initializes this struct from a message's, or the reverse. */
-#define DISK_LOAD_FIELDS(from)                                                                     \
-    .verdict = (from).verdict, .requests_per_second = (from).requests_per_second,                  \
-    .bytes_per_second = (from).bytes_per_second, .wait_us = (from).wait_us

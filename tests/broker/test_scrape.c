@@ -144,6 +144,8 @@ static bool interrupt_scrape(int slices, void (*change)(struct fixture *f))
     assert_in_range(lags, !interrupted || change == recreate_groups ? PARTITIONS : 0, PARTITIONS);
     assert_int_equal(count_series(&samples, "barnabas_client_memory_bytes{"), MEMORY_USES);
     assert_int_equal(count_series(&samples, "barnabas_principal_memory_bytes{"), 2);
+    assert_int_equal(count_series(&samples, "barnabas_log_dir_promised_bytes{path="), 1);
+    assert_int_equal(count_series(&samples, metric_table[METRIC_DIR_VOLUME].name), 0);
     arena_free(&samples.arena);
     arena_free(&f.arena);
     raw_conn_free(f.conn);

@@ -140,6 +140,15 @@ static int32_t produce_one(struct raw_conn *c, const char *topic, int32_t partit
     return request->topic_data.items->partition_data.items->records.size;
 }
 
+/* Returns -1 if the metric is absent. */
+static int64_t number_of(struct wire_bytes numbers, enum metric metric)
+{
+    const char *name = arena_printf(&arena, "\n%s ", metric_table[metric].name);
+    const char *at =
+        strstr(arena_printf(&arena, "\n%.*s", (int)numbers.size, (const char *)numbers.data), name);
+    return at != NULL ? strtoll(at + strlen(name), NULL, 10) : -1;
+}
+
 static void test_reports_only_changes_to_each_console(void **state)
 {
     (void)state;
@@ -150,7 +159,7 @@ static void test_reports_only_changes_to_each_console(void **state)
     assert_int_equal(r->reset_sections, STATISTICS_PARTITIONS | STATISTICS_GROUPS);
     assert_int_equal(partition_count(r), 6); /* t, orders and __consumer_offsets */
     assert_true(wire_str_is(r->broker->version, version_string()));
-    int64_t bytes_before = r->broker->bytes_in;
+    int64_t bytes_before = number_of(r->broker->numbers, METRIC_BYTES_IN);
     ask(&second, ALL);
     wait_ms(f, 40000); /* Retention checks and checkpoints change nothing. */
     r = ask(&first, ALL);
@@ -166,14 +175,14 @@ static void test_reports_only_changes_to_each_console(void **state)
     assert_true(p->is_leader && p->log_start_offset == 0 && p->log_end_offset == 2);
     assert_true(p->high_watermark == 2 && p->last_stable_offset == 2 && p->log_dir == 0);
     assert_true(p->size_bytes == bytes && p->bytes_in == bytes && p->records_in == 2);
-    assert_int_equal(r->broker->bytes_in - bytes_before, bytes);
+    assert_int_equal(number_of(r->broker->numbers, METRIC_BYTES_IN) - bytes_before, bytes);
     assert_int_equal(r->broker->produce_latency.count, 2);
 
     call(f, WIRE_FETCH, 12, new_fetch_request(&arena, 1, 0, 1));
     r = ask(&first, ALL);
     p = partition_in(r, "t", 0);
     assert_true(p->bytes_out == bytes / 2 && p->records_out == 1 && p->records_in == 2);
-    assert_int_equal(r->broker->bytes_out, bytes / 2);
+    assert_int_equal(number_of(r->broker->numbers, METRIC_BYTES_OUT), bytes / 2);
     produce_one(f->conn, "orders", 3);
     assert_int_equal(partition_count(ask(&first, ALL)), 1);
     assert_int_equal(partition_count(ask(&second, ALL)), 2);
@@ -407,9 +416,9 @@ static void test_console_fetches_are_not_consumer_traffic(void **state)
         conns[i]->client_id = "barnabas";
         raw_conn_call(conns[i], WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 1), &arena);
         const struct describe_statistics_response *r = ask(&(struct console){.broker = b}, ALL);
-        assert_int_equal(r->broker->bytes_out, i * bytes);
+        assert_int_equal(number_of(r->broker->numbers, METRIC_CONSOLE_BYTES_OUT), bytes);
         assert_int_equal(partition_in(r, "t", 0)->bytes_out, i * bytes);
-        assert_int_equal(b->broker->env->counters->totals[METRIC_BYTES_OUT], (i + 1) * bytes);
+        assert_int_equal(number_of(r->broker->numbers, METRIC_BYTES_OUT), (i + 1) * bytes);
         raw_conn_free(conns[i]);
     }
     one_broker_free(b);
@@ -612,6 +621,9 @@ static void test_full_and_failed_directories(void **state)
     assert_int_equal(r->broker->log_dirs.items[1].error_code, KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_in(r, topic, 0)->error_code, KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_in(r, topic, 0)->high_watermark, -1);
+    assert_int_equal(r->broker->log_dirs.items[1].numbers.size, 0);
+    assert_int_equal(number_of(r->broker->log_dirs.items[0].numbers, METRIC_DAMAGE_FOUND), 0);
+    assert_int_equal(number_of(r->broker->numbers, METRIC_OFFLINE_DIRS), -1); /* Only scraped. */
     assert_false(r->broker->log_dirs.items[0].is_full);
     char names[1][TEST_TOPIC_NAME_BYTES];
     brokers_fill_disk(t, 1, names, 1, 8, 1 << 20);

@@ -3,7 +3,6 @@
 #include "broker/api/history.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/config/broker_config.h"
-#include "broker/log/dir/dir_account.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
@@ -158,9 +157,6 @@ static void fill_log_dir(struct request *request, struct log_dir *dir,
     out->path = wire_str(arena_strdup(&request->arena, log_dir_path(dir)));
     out->error_code = log_dir_failed(dir) ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
     log_dir_space(dir, &out->usable_bytes, &out->total_bytes);
-    struct disk_account account = dir_account_of(dir);
-    out->account = arena_alloc(&request->arena, sizeof *out->account);
-    *out->account = (struct describe_statistics_response_account){DISK_ACCOUNT_FIELDS(account)};
     out->is_full = log_dir_full(dir);
     out->is_hung = replicas_dir_is_hung(request->api->replicas, dir);
     out->is_cordoned = api_dir_is_cordoned(request->api, dir);
@@ -248,14 +244,9 @@ void statistics_begin_broker(struct statistics_call *call)
         return;
     }
     keep_probing(api);
-    const int64_t *totals = api->counters->totals;
     struct describe_statistics_response_broker *out = arena_alloc(&request->arena, sizeof *out);
-    *out = (struct describe_statistics_response_broker){
-        .version = wire_str(version_string()),
-        .bytes_in = totals[METRIC_BYTES_IN],
-        .bytes_out = totals[METRIC_BYTES_OUT] - totals[METRIC_CONSOLE_BYTES_OUT],
-        .replication_bytes_in = totals[METRIC_REPLICATION_BYTES_IN],
-        .replication_bytes_out = totals[METRIC_REPLICATION_BYTES_OUT]};
+    out->version = wire_str(version_string());
+    out->numbers = api->render_numbers(request, -1);
     fill_restart_settings(request, out);
     fill_latencies(request, out);
     fill_pauses(request, out);
@@ -274,11 +265,7 @@ void statistics_begin_broker(struct statistics_call *call)
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);
-        const struct disk_load *load = disk_monitor_load(api->statistics.disks, i);
-        if (load != NULL) {
-            struct describe_statistics_response_load copy = {DISK_LOAD_FIELDS(*load)};
-            out->log_dirs.items[i].load = arena_dup(&request->arena, &copy, sizeof copy);
-        }
+        out->log_dirs.items[i].numbers = api->render_numbers(request, i);
     }
     out->remote_storage = api->tier != NULL ? describe_remote_storage(call) : NULL;
     call->response->broker = out;

@@ -49,9 +49,9 @@ void scrape_add_damage_totals(struct scrape *scrape)
     }
 }
 
-void scrape_add_dir_integrity(struct samples *out, const struct log_dir *dir)
+void scrape_add_dir_integrity(const struct log_dir *dir, const struct labels *labels,
+                              struct samples *out)
 {
-    const struct labels *labels = samples_label(out, NULL, "path", log_dir_path(dir));
     struct log_damage_stats stats = log_dir_damage_stats(dir);
     samples_add(out, METRIC_DAMAGE_FOUND, labels, stats.found);
     samples_add(out, METRIC_DAMAGE_REPAIRED, labels, stats.repaired);

@@ -10,6 +10,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/metrics/samples.h"
 #include "broker/server/hung_disks.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 #include "broker/share/share.h"
@@ -104,6 +105,7 @@ static void add_broker(struct scrape *scrape)
     add_broker_info(broker, out);
     scrape_add_traffic(scrape, NULL, &totals[METRIC_MESSAGES_IN]);
     add_counters(broker, out, METRIC_REPLICATION_BYTES_IN, METRIC_ISR_EXPANDS);
+    samples_add(out, METRIC_CONSOLE_BYTES_OUT, NULL, totals[METRIC_CONSOLE_BYTES_OUT]);
     samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[METRIC_OVERDUE_FETCHES]);
     samples_add(out, METRIC_FETCH_SESSION_EVICTIONS, NULL, totals[METRIC_FETCH_SESSION_EVICTIONS]);
     samples_add(out, METRIC_TRANSACTION_TIMEOUTS, NULL, totals[METRIC_TRANSACTION_TIMEOUTS]);
@@ -154,10 +156,9 @@ static void add_client_memory(const struct env *env, struct samples *out)
     }
 }
 
-static void add_set_aside(const struct log_dir *dir, struct samples *out)
+static void add_set_aside(const struct log_dir *dir, const struct labels *path, struct samples *out)
 {
     const struct set_aside_totals *totals = set_aside_totals(dir);
-    const struct labels *path = samples_label(out, NULL, "path", log_dir_path(dir));
     for (enum set_aside_kind kind = 0; kind < SET_ASIDE_KINDS; kind++) {
         const struct labels *labels =
             samples_label(out, path, "kind", set_aside_kind_name((int)kind));
@@ -170,9 +171,8 @@ static void add_set_aside(const struct log_dir *dir, struct samples *out)
     samples_add(out, METRIC_SET_ASIDE_ERASED_BYTES, path, totals->erased_bytes);
 }
 
-static void add_journal(const struct log_dir *dir, struct samples *out)
+static void add_journal(const struct log_dir *dir, const struct labels *labels, struct samples *out)
 {
-    const struct labels *labels = samples_label(out, NULL, "path", log_dir_path(dir));
     struct log_journal_stats stats = log_dir_journal_stats(dir);
     samples_add(out, METRIC_JOURNAL_COMMITS, labels, stats.commits);
     samples_add(out, METRIC_JOURNAL_BYTES, labels, stats.written_bytes);
@@ -190,6 +190,10 @@ static void add_account(struct disk_account account, const struct labels *labels
     samples_add(out, METRIC_DIR_RECLAIMABLE, labels, account.reclaimable_bytes);
     samples_add(out, METRIC_DIR_PROMISED, labels, account.promised_bytes);
     samples_add(out, METRIC_DIR_WAITING, labels, account.waiting_bytes);
+    samples_add(out, METRIC_DIR_RESERVED, labels, account.reserved_bytes);
+    samples_add(out, METRIC_DIR_REASSIGNED, labels, account.reassigned_bytes);
+    samples_add(out, METRIC_DIR_GROWTH, labels, account.growth_bytes_per_hour);
+    samples_add(out, METRIC_DIR_VOLUME, labels, account.volume);
     samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "live"),
                 account.live_bytes);
     samples_add(out, METRIC_DIR_USED, samples_label(out, labels, "use", "overhead"),
@@ -200,29 +204,40 @@ static void add_account(struct disk_account account, const struct labels *labels
                 disk_account_other_bytes(&account));
 }
 
-static void add_log_dirs(const struct broker *broker, struct samples *out)
+static void add_load(const struct disk_load *load, const struct labels *labels, struct samples *out)
 {
-    int offline = 0;
-    for (int i = 0; i < broker->all_dir_count; i++) {
-        if (log_dir_failed(broker->dirs[i])) {
-            offline++;
-            continue;
-        }
-        scrape_add_dir_integrity(out, broker->dirs[i]);
-        add_set_aside(broker->dirs[i], out);
-        add_journal(broker->dirs[i], out);
-        const struct labels *labels =
-            samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));
-        samples_add_real(out, METRIC_DIR_STALL, labels,
-                         (double)hung_disks_stall_ms(broker, i) / 1000);
-        samples_add(out, METRIC_DIR_HUNG, labels, hung_disks_has_dir(broker, i));
-        const struct disk_load *load = disk_monitor_load(broker->api.statistics.disks, i);
-        if (load != NULL && load->verdict != DISK_VERDICT_UNKNOWN) {
-            samples_add(out, METRIC_DIR_AT_LIMIT, labels, load->verdict == DISK_AT_LIMIT);
-        }
-        add_account(dir_account_of(broker->dirs[i]), labels, out);
+    if (load == NULL) {
+        return;
     }
-    samples_add(out, METRIC_OFFLINE_DIRS, NULL, offline);
+    if (load->verdict != DISK_VERDICT_UNKNOWN) {
+        samples_add(out, METRIC_DIR_AT_LIMIT, labels, load->verdict == DISK_AT_LIMIT);
+    }
+    samples_add(out, METRIC_DIR_VERDICT, labels, load->verdict);
+    samples_add(out, METRIC_DIR_REQUEST_RATE, labels, load->requests_per_second);
+    samples_add(out, METRIC_DIR_BYTE_RATE, labels, load->bytes_per_second);
+    samples_add_real(out, METRIC_DIR_REQUEST_TIME, labels, (double)load->wait_us / 1e6);
+}
+
+static bool has_open_dirs(const struct broker *broker)
+{
+    return broker->quorum != NULL && broker->phase < BROKER_STOPPING;
+}
+
+static void add_log_dir(const struct broker *broker, int index, const struct labels *labels,
+                        struct samples *out)
+{
+    struct log_dir *dir = broker->dirs[index];
+    if (log_dir_failed(dir)) {
+        return;
+    }
+    scrape_add_dir_integrity(dir, labels, out);
+    add_set_aside(dir, labels, out);
+    add_journal(dir, labels, out);
+    samples_add_real(out, METRIC_DIR_STALL, labels,
+                     (double)hung_disks_stall_ms(broker, index) / 1000);
+    samples_add(out, METRIC_DIR_HUNG, labels, hung_disks_has_dir(broker, index));
+    add_load(disk_monitor_load(broker->api.statistics.disks, index), labels, out);
+    add_account(dir_account_of(dir), labels, out);
 }
 
 static struct recent_timing recent_times(const struct broker *broker, enum timed_event event)
@@ -300,7 +315,7 @@ static void add_controller(const struct broker *broker, bool is_open, struct sam
     }
 }
 
-bool scrape_node(struct scrape *scrape)
+static void add_node(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
     struct samples *out = scrape->samples;
@@ -313,10 +328,10 @@ bool scrape_node(struct scrape *scrape)
     const struct trusted_clock *clock = broker->env->trusted_clock;
     samples_add(out, METRIC_CLOCK_IN_DOUBT, NULL, clock != NULL && clock_is_in_doubt(clock->state));
     samples_add(out, METRIC_UNACKNOWLEDGED_LOSSES, NULL, node_history_loss_count(broker->history));
-    add_client_memory(broker->env, out);
-    bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
+    bool is_open = has_open_dirs(broker);
     if (is_open) {
-        add_log_dirs(broker, out);
+        samples_add(out, METRIC_OFFLINE_DIRS, NULL,
+                    ARRAY_SUM(int, dir, broker->dirs, broker->all_dir_count, log_dir_failed(*dir)));
         add_quorum(broker, out);
         link_probes_add_metrics(broker, out);
     }
@@ -326,5 +341,33 @@ bool scrape_node(struct scrape *scrape)
     if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
         add_controller(broker, is_open, out);
     }
+}
+
+bool scrape_node(struct scrape *scrape)
+{
+    const struct broker *broker = scrape->broker;
+    struct samples *out = scrape->samples;
+    add_node(scrape);
+    add_client_memory(broker->env, out); /* It visits every principal, so the API omits it. */
+    for (int i = 0; has_open_dirs(broker) && i < broker->all_dir_count; i++) {
+        add_log_dir(broker, i, samples_label(out, NULL, "path", log_dir_path(broker->dirs[i])),
+                    out);
+    }
     return false;
+}
+
+struct wire_bytes scrape_render_numbers(struct request *request, int dir_index)
+{
+    struct broker *broker = request->api->ctx;
+    struct samples samples = {.is_for_api = true};
+    if (dir_index < 0) {
+        add_node(&(struct scrape){.broker = broker, .samples = &samples});
+    } else if (has_open_dirs(broker)) {
+        add_log_dir(broker, dir_index, NULL, &samples);
+    }
+    LOCAL_BYTES(text);
+    samples_render(&samples, &(struct samples_cursor){0}, &text, SIZE_MAX);
+    arena_free(&samples.arena);
+    return (struct wire_bytes){arena_dup(&request->arena, text.data, text.size),
+                               (int32_t)text.size};
 }

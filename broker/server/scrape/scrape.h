@@ -2,9 +2,11 @@
 #pragma once
 
 #include "broker/metrics/samples.h"
+#include "common/wire/wire.h"
 
 struct broker;
 struct env_post;
+struct request;
 
 /* Adds the node's metrics to `samples` over several event-loop iterations, and then posts `done`.
  * The caller keeps both alive until then. If a scrape is in progress, this one waits; only one may.
@@ -12,5 +14,7 @@ struct env_post;
 void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done);
 /* Ends the scrape in progress, if there is one, with the samples that it has so far. */
 void scrape_finish(struct broker *broker);
+/* Implements api_context.render_numbers. request->api->ctx is the struct broker. */
+struct wire_bytes scrape_render_numbers(struct request *request, int dir_index);
 struct scrape_history;
 void scrape_history_free(struct scrape_history *history); /* Accepts NULL. */

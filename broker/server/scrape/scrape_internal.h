@@ -149,7 +149,8 @@ void scrape_add_tiering_totals(struct scrape *scrape);
 void scrape_add_damaged_ranges(struct scrape *scrape, const struct replica *replica);
 void scrape_add_damage_totals(struct scrape *scrape);
 /* Adds the damage counters and the scrubber's progress. */
-void scrape_add_dir_integrity(struct samples *out, const struct log_dir *dir);
+void scrape_add_dir_integrity(const struct log_dir *dir, const struct labels *labels,
+                              struct samples *out);
 
 void scrape_add_self_healing(struct samples *out, const struct controller *controller);
 

@@ -31,11 +31,11 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
         size_bytes int64 2-
         found_ms int64 2-
       unlisted_count int64 2-  # The ranges beyond the broker's limit for one response.
-      found_count int64 2-
-      repaired_count int64 2-
-      skipped_count int64 2-
-      repaired_bytes int64 2-
-      rebuilt_files int64 2-
+      found_count int64 2- default -1  # Only release 0.11.0 fills these five fields, account and load. See `numbers`.
+      repaired_count int64 2- default -1
+      skipped_count int64 2- default -1
+      repaired_bytes int64 2- default -1
+      rebuilt_files int64 2- default -1
       scrub_enabled bool 2-
       scrub_checked_bytes int64 2-  # In the current pass.
       scrub_total_bytes int64 2-
@@ -46,7 +46,7 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       conflict_partition int32 2-
       conflict_first_offset int64 2-
       conflict_next_offset int64 2-
-    account account 2- null 2- tag 10210 2- default null ignorable  # See common/base/disk_account.h. Present with `integrity`.
+    account account 2- null 2- tag 10210 2- default null ignorable  # See common/base/disk_account.h.
       live_bytes int64 2-
       overhead_bytes int64 2-
       set_aside_bytes int64 2-
@@ -62,3 +62,4 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       requests_per_second int64 2-
       bytes_per_second int64 2-
       wait_us int64 2-
+    numbers bytes 2- tag 10470 2- ignorable  # As in DescribeStatistics. Present with `integrity`.

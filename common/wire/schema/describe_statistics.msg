@@ -46,9 +46,10 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     version string 0-  # With the build's commit, if that is known.
     # Changed in the configuration file as of the last reload. Null without DESCRIBE_CONFIGS.
     restart_settings []string 0- null 0-
-    bytes_in int64 0-  # From producers.
+    # Only release 0.11.0 fills the next seven fields, loop_stalled_ms, account and load. See `numbers`.
+    bytes_in int64 0-
     records_in int64 0-
-    bytes_out int64 0-  # To consumers.
+    bytes_out int64 0-
     records_out int64 0-
     replication_bytes_in int64 0-
     replication_bytes_out int64 0-
@@ -57,7 +58,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     produce_latency histogram 0-  # Includes the wait for the sync and for the followers.
     request_latency histogram 0-  # Requests that wait for nothing, such as Metadata and Heartbeat.
     loop_latency histogram 0-  # How late a 100 ms timer ran.
-    loop_stalled_ms int64 0-  # The total length of the loop's pauses of 100 ms or more.
+    loop_stalled_ms int64 0-
     log_dirs []log_dir 0-
       path string 0-
       error_code int16 0-  # KAFKA_STORAGE_ERROR if the directory is offline.
@@ -85,6 +86,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         requests_per_second int64 0-
         bytes_per_second int64 0-
         wait_us int64 0-
+      numbers bytes 0- tag 10470 0-  # Like the broker's, without the label `path`. Empty if the directory is offline.
     remote_storage remote_storage 0- null 0- tag 0 0- default null  # Null without tiered storage.
       # The uptime_ms since which the object store, or __remote_log_metadata, has failed, or -1.
       failing_since_ms int64 0-
@@ -131,6 +133,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       text string 0-  # Describes the newest one, with a topic if the caller may DESCRIBE it.
     history_sequence int64 0- tag 10341 0-  # last_sequence of DescribeHistory, or 0 without a history.
     voter_ids []int32 0- tag 10350 0-  # The voters that this node knows, also without a quorum.
+    numbers bytes 0- tag 10470 0-  # The rows that broker/metrics/metric_table.h marks, as lines of the Prometheus text format.
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.

@@ -2,6 +2,7 @@
 
 #include "common/wire/messages/describe_statistics.h"
 #include "console/cluster/responses/history.h"
+#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/health/broker_pauses.h"
 #include "console/model/health/broker_slowness.h"
@@ -27,13 +28,14 @@ static void add_histogram(struct broker_histogram *to,
     }
 }
 
-static struct broker_sample sample_of(const struct describe_statistics_response *r)
+static struct broker_sample sample_of(const struct describe_statistics_response *r,
+                                      const struct broker_status *status)
 {
     const struct describe_statistics_response_broker *from = r->broker;
-    struct broker_sample s = {.uptime_ms = counter_of(r->uptime_ms),
-                              .bytes = {counter_of(from->bytes_in), counter_of(from->bytes_out),
-                                        counter_of(from->replication_bytes_in),
-                                        counter_of(from->replication_bytes_out)}};
+    struct broker_sample s = {
+        .uptime_ms = counter_of(r->uptime_ms),
+        .bytes = {status->bytes_in, counter_of(status->bytes_out - status->console_bytes_out),
+                  status->replication_bytes_in, status->replication_bytes_out}};
     add_histogram(&s.latencies[LATENCY_PRODUCE], &from->produce_latency);
     add_histogram(&s.latencies[LATENCY_REQUEST], &from->request_latency);
     add_histogram(&s.latencies[LATENCY_LOOP], &from->loop_latency);
@@ -221,7 +223,8 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
                              const struct describe_statistics_response *r, int64_t now_ms)
 {
     struct broker_status *s = broker_status_set(draft, b);
-    const struct broker_sample sample = sample_of(r);
+    apply_broker_numbers(s, WIRE_VIEW(describe_statistics_response_broker, 0, r->broker));
+    const struct broker_sample sample = sample_of(r, s);
     if (s->counters == NULL || s->counters->incarnation != r->incarnation) {
         if (s->counters != NULL && broker_pauses_of(b)->down_since_ms == 0) {
             /* No poll saw the restart, because the requests waited for a new connection. */

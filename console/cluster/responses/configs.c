@@ -3,11 +3,13 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/snapshot/damage.h"
 #include "console/model/snapshot/dir_contents.h"
 #include "console/model/snapshot/draft.h"
+#include "console/model/snapshot/fields.h"
 
 static int64_t parse_number(struct wire_str text)
 {
@@ -327,13 +329,6 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     to->cordoned = dir->is_cordoned;
     to->total_bytes = model_or_unknown(dir->total_bytes);
     to->usable_bytes = model_or_unknown(dir->usable_bytes);
-    if (dir->account != NULL) {
-        to->account = arena_alloc(&draft->arena, sizeof *to->account);
-        *to->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
-    }
-    if (dir->load != NULL) {
-        model_dir_set_load(draft, to, (struct disk_load){DISK_LOAD_FIELDS(*dir->load)});
-    }
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
         FOR_EACH_ITEM(p, dir->topics.items[i].partitions) {
@@ -362,17 +357,12 @@ static struct log_conflicts read_conflicts(struct model *draft,
 static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
                                             const struct describe_log_dirs_response_integrity *from)
 {
-    struct dir_integrity *to = arena_alloc(&draft->arena, sizeof *to);
-    *to = (struct dir_integrity){.unlisted_count = model_or_unknown(from->unlisted_count),
-                                 .found_count = model_or_unknown(from->found_count),
-                                 .repaired_count = model_or_unknown(from->repaired_count),
-                                 .skipped_count = model_or_unknown(from->skipped_count),
-                                 .repaired_bytes = model_or_unknown(from->repaired_bytes),
-                                 .rebuilt_files = model_or_unknown(from->rebuilt_files),
-                                 .scrub_enabled = from->scrub_enabled,
-                                 .scrub_checked_bytes = model_or_unknown(from->scrub_checked_bytes),
-                                 .scrub_total_bytes = model_or_unknown(from->scrub_total_bytes),
-                                 .scrub_completed_ms = MAX(from->scrub_completed_ms, 0)};
+    struct dir_integrity *to = fields_new(&draft->arena, &integrity_fields, 1);
+    to->unlisted_count = model_or_unknown(from->unlisted_count);
+    to->scrub_enabled = from->scrub_enabled;
+    to->scrub_checked_bytes = model_or_unknown(from->scrub_checked_bytes);
+    to->scrub_total_bytes = model_or_unknown(from->scrub_total_bytes);
+    to->scrub_completed_ms = MAX(from->scrub_completed_ms, 0);
     to->conflicts = read_conflicts(draft, from);
     to->ranges =
         arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
@@ -428,8 +418,7 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
     b->total_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
     b->usable_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
     b->size_bytes = denied ? MODEL_DENIED : r->error_code == KAFKA_NONE ? 0 : MODEL_UNKNOWN;
-    b->dirs = arena_array(&draft->arena, r->results.count > 0 ? (size_t)r->results.count : 1,
-                          sizeof *b->dirs);
+    b->dirs = fields_new(&draft->arena, &dir_fields, MAX(r->results.count, 1));
     b->dir_count = 0;
     b->dirs_read_ms = now_ms;
     for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
@@ -439,6 +428,8 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
             d->integrity = read_integrity(draft, broker, r->results.items[i].integrity);
         }
         if (r->results.items[i].error_code == KAFKA_NONE) {
+            apply_dir_numbers(
+                draft, d, WIRE_VIEW(describe_log_dirs_response_result, 2, &r->results.items[i]));
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }
     }

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
+#include "console/cluster/responses/numbers.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/tiering.h"
 #include "console/model/snapshot/damage.h"
@@ -133,13 +134,7 @@ bool apply_log_dir_statistics(struct model *draft, struct model_broker *broker,
         if (same && d->error == NULL) {
             same = d->total_bytes == model_or_unknown(dir->total_bytes) && d->future == 0;
             d->usable_bytes = model_or_unknown(dir->usable_bytes);
-            d->load = NULL;
-            if (dir->load != NULL) {
-                model_dir_set_load(draft, d, (struct disk_load){DISK_LOAD_FIELDS(*dir->load)});
-            }
-            if (d->account != NULL && dir->account != NULL) {
-                *d->account = (struct disk_account){DISK_ACCOUNT_FIELDS(*dir->account)};
-            }
+            apply_dir_numbers(draft, d, WIRE_VIEW(describe_statistics_response_log_dir, 0, dir));
         }
     }
     if (same) {

@@ -11,8 +11,9 @@
  * the snapshot's metadata lacks; that entry must then be requested again. */
 bool apply_partition_statistics(struct model *draft, struct model_broker *broker,
                                 const struct describe_statistics_response *r, int64_t now_ms);
-/* Updates the space and load of the broker's log directories, and sums their damage events. Returns
- * false if DescribeLogDirs is needed, because they differ in other ways or have damaged ranges. */
+/* Updates the space and numbers of the broker's log directories, and sums their damage events.
+ * Returns false if DescribeLogDirs is needed, because they differ in other ways or have damaged
+ * ranges. */
 bool apply_log_dir_statistics(struct model *draft, struct model_broker *broker,
                               const struct describe_statistics_response_broker *from,
                               int64_t *damage_events);

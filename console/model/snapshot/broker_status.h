@@ -79,6 +79,11 @@ struct broker_status {
     const char *connect_error; /* Why the console has no connection to the broker, or NULL. */
     /* For how long the broker has been seen without a committed metadata record, or 0. */
     int64_t metadata_lag_ms;
+    int64_t bytes_in; /* This and the next four count from the broker's start. */
+    int64_t bytes_out;
+    int64_t console_bytes_out;
+    int64_t replication_bytes_in;
+    int64_t replication_bytes_out;
     /* Rates and latencies cover the last window_ms. A latency is MODEL_NONE if nothing happened. */
     int64_t window_ms;
     int64_t bytes_per_s[TRAFFIC_KINDS];

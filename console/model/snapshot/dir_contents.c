@@ -1,5 +1,4 @@
 #include "console/model/snapshot/dir_contents.h"
-#include "console/model/snapshot/fields.h"
 
 #include <math.h>
 
@@ -137,13 +136,4 @@ bool model_broker_is_cordoned(const struct model_broker *b)
 {
     bool any = ARRAY_ANY(dir, b->dirs, b->dir_count, dir->cordoned);
     return any && model_emptiest_dir(b, NULL, NULL) == NULL;
-}
-
-void model_dir_set_load(struct model *draft, struct model_dir *d, struct disk_load load)
-{
-    const int64_t figures[] = {load.requests_per_second, load.bytes_per_second, load.wait_us};
-    bool is_invalid =
-        (uint8_t)load.verdict > DISK_AT_LIMIT ||
-        ARRAY_ANY(n, figures, ARRAY_LENGTH(figures), *n < 0 || *n > FIELD_MAX_QUANTITY);
-    d->load = is_invalid ? NULL : arena_dup(&draft->arena, &load, sizeof load);
 }

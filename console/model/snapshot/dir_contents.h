@@ -37,5 +37,3 @@ const struct model_dir *model_emptiest_dir(const struct model_broker *b,
                                            const int64_t *planned_bytes);
 /* Returns true if the broker has cordoned directories, and no other online one. */
 bool model_broker_is_cordoned(const struct model_broker *b);
-/* Stores a load as a broker has sent it. Values that are out of range become unknown. */
-void model_dir_set_load(struct model *draft, struct model_dir *d, struct disk_load load);

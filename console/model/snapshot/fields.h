@@ -82,6 +82,9 @@ struct field {
     const char *prefix;
     struct field_table *of; /* The fields of a STRUCT, OPTIONAL or LIST. */
     uint16_t count_offset;
+    /* The series that fills the member (cluster/responses/numbers.h), or NULL. */
+    const char *metric;
+    const char *member_name;
 
     const char
         *key; /* Names the field in JSON and in views, or is NULL. A JSON key never changes. */
@@ -136,7 +139,7 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
 }
 void field_set_number(const struct field *f, void *at, int64_t value);
 
-extern struct field_table link_fields, link_report_fields;
+extern struct field_table account_fields, load_fields, link_fields, link_report_fields;
 
 extern struct field_table connect_fields, connector_fields, connect_offset_fields,
     connect_plugin_fields;

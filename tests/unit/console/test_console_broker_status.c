@@ -7,7 +7,13 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
+#include "broker/metrics/metric_table.h"
+#include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/describe_statistics.h"
+#include "console/cluster/responses/responses.h"
+#include "console/model/snapshot/damage.h"
+#include "console/model/snapshot/dir_contents.h"
+#include "console/model/snapshot/fields.h"
 #include "common/wire/node_conditions.h"
 #include "console/cluster/responses/broker_statistics.h"
 #include "console/cluster/responses/statistics.h"
@@ -395,12 +401,123 @@ static void test_a_forgotten_maintenance_mark_is_a_notice(UNUSED void **state)
     model_unref(m);
 }
 
+static struct wire_bytes text_of(const char *text)
+{
+    return (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)};
+}
+
+static const struct model_dir *read_dir(struct model *m,
+                                        struct describe_log_dirs_response_result dir)
+{
+    dir.log_dir = wire_str("/data");
+    apply_log_dirs(m, 1, &(struct describe_log_dirs_response){.results = {&dir, 1}}, START_MS);
+    return m->brokers[0].dirs;
+}
+
+static void test_numbers_of_a_directory(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *value;
+        int64_t expected;
+    } cases[] = {{"7\n", 7},
+                 {"1e3\n", 1000},
+                 {"7", MODEL_UNKNOWN},
+                 {"7x\n", MODEL_UNKNOWN},
+                 {"\n", MODEL_UNKNOWN},
+                 {"-2\n", MODEL_UNKNOWN},
+                 {"nan\n", MODEL_UNKNOWN},
+                 {"1e300\n", MODEL_UNKNOWN}};
+    struct model *m = model_new();
+    model_set_brokers(m, 1)->id = 1;
+    struct describe_log_dirs_response_integrity integrity = {0};
+    struct describe_log_dirs_response_result dir = {.integrity = &integrity};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        dir.numbers = text_of(arena_printf(&m->arena, "barnabas_damage_found_total %s", c->value));
+        const struct model_dir *d = read_dir(m, dir);
+        assert_int_equal(d->integrity->found_count, c->expected);
+        assert_int_equal(d->integrity->skipped_count, MODEL_UNKNOWN);
+        assert_true(d->account == NULL && d->load == NULL);
+    }
+    dir.numbers = text_of("barnabas_of_a_later_release 1\n"
+                          "barnabas_log_dir_used_bytes{use=\"live\"} 10\n"
+                          "barnabas_log_dir_used_bytes{use=\"overhead\"} 4503599627370495\n"
+                          "barnabas_log_dir_load_verdict 3\n"
+                          "barnabas_log_dir_request_seconds 0.000249\n");
+    const struct model_dir *d = read_dir(m, dir);
+    assert_true(d->account->live_bytes == 10 && d->account->overhead_bytes == 4503599627370495);
+    assert_true(d->load->verdict == DISK_VERDICT_UNKNOWN && d->load->wait_us == 249);
+
+    /* Release 0.11.0 sends a field for each number. */
+    integrity.found_count = 3;
+    dir.numbers = text_of("");
+    dir.account = &(struct describe_log_dirs_response_account){.live_bytes = 5, .volume = 2};
+    dir.load = &(struct describe_log_dirs_response_load){.verdict = DISK_AT_LIMIT, .wait_us = 40};
+    d = read_dir(m, dir);
+    assert_true(d->integrity->found_count == 3 && d->account->live_bytes == 5);
+    assert_true(d->account->volume == 2 && d->load->verdict == DISK_AT_LIMIT &&
+                d->load->wait_us == 40);
+    model_unref(m);
+}
+
+static void test_fetches_of_consoles_are_not_traffic(void **state)
+{
+    (void)state;
+    struct model *m = model_new();
+    struct model_broker *b = model_set_brokers(m, 1);
+    for (int seconds = 1; seconds <= 2; seconds++) {
+        struct describe_statistics_response_broker section = {
+            .version = wire_str("1"),
+            .numbers = text_of(arena_printf(&m->arena,
+                                            "kafka_server_brokertopicmetrics_bytesout_total "
+                                            "%d\nbarnabas_console_bytes_out_total %d\n",
+                                            900 * seconds, 200 * seconds))};
+        struct describe_statistics_response r = {.uptime_ms = seconds * 1000, .broker = &section};
+        apply_broker_statistics(m, b, &r, START_MS + r.uptime_ms);
+    }
+    assert_int_equal(broker_status_of(b)->bytes_per_s[TRAFFIC_OUT], 700);
+    model_unref(m);
+}
+
+/* Returns the number of fields that name a metric, in the table and below it. */
+static int check_metric_names(const struct field_table *t)
+{
+#define DEFINITION(id, ...) {.name = __VA_ARGS__},
+    static const struct metric_def defs[] = {METRIC_TABLE(DEFINITION)};
+    const struct field_table *filled[] = {&broker_status_fields, &dir_fields, &account_fields,
+                                          &load_fields, &integrity_fields};
+    int count = 0;
+    for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
+        count += f->of != NULL && f->kind != FIELD_DERIVED ? check_metric_names(f->of) : 0;
+        if (f->metric == NULL) {
+            continue;
+        }
+        const char *name = TEXT_FORMAT("%.*s", (int)strcspn(f->metric, "{"), f->metric);
+        if (!ARRAY_ANY(def, defs, METRICS,
+                       def->readers != METRIC_FOR_SCRAPE && strcmp(def->name, name) == 0)) {
+            fail_msg("metric_table.h has no row %s with ALSO_API or API_ONLY", name);
+        }
+        assert_true(ARRAY_ANY(table, filled, ARRAY_LENGTH(filled), *table == t));
+        count++;
+    }
+    return count;
+}
+
+static void test_brokers_send_the_metrics_that_fields_name(void **state)
+{
+    (void)state;
+    assert_true(check_metric_names(&model_fields) > 0);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_mostly_frozen_broker_is_one_steady_warning),
         cmocka_unit_test(test_distance_load_and_single_pauses_are_not_slowness),
         cmocka_unit_test(test_rates_and_latencies_need_two_reports),
+        cmocka_unit_test(test_numbers_of_a_directory),
+        cmocka_unit_test(test_fetches_of_consoles_are_not_traffic),
+        cmocka_unit_test(test_brokers_send_the_metrics_that_fields_name),
         cmocka_unit_test(test_a_replica_outside_the_isr_is_not_always_lagging),
         cmocka_unit_test(test_slow_disks),
         cmocka_unit_test(test_conditions_that_nodes_report),

@@ -56,15 +56,17 @@ struct field_table conflict_fields = TABLE(
 GETTER(get_integrity_ranges, model_sum(it->range_count, it->unlisted_count))
 struct field_table integrity_fields = TABLE(
     {DERIVED(get_integrity_ranges), JSON("damage.ranges", COUNT, "Current damaged ranges")},
-    {3, AT(found_count), FIELD_NUMBER, MODEL_UNKNOWN,
+    {3, AT(found_count), FIELD_NUMBER, MODEL_UNKNOWN, METRIC("barnabas_damage_found_total"),
         JSON("damage.found", COUNT, "Ranges found since the broker started")},
-    {4, AT(repaired_count), FIELD_NUMBER, MODEL_UNKNOWN,
+    {4, AT(repaired_count), FIELD_NUMBER, MODEL_UNKNOWN, METRIC("barnabas_damage_repaired_total"),
         JSON("damage.repaired", COUNT, "Ranges repaired since then")},
-    {5, AT(skipped_count), FIELD_NUMBER, MODEL_UNKNOWN,
+    {5, AT(skipped_count), FIELD_NUMBER, MODEL_UNKNOWN, METRIC("barnabas_damage_skipped_total"),
         JSON("damage.skipped", COUNT, "Ranges skipped since then")},
     {6, AT(repaired_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
+        METRIC("barnabas_damage_repaired_bytes_total"),
         JSON("damage.repaired_bytes", BYTES, "Data repaired since then")},
     {7, AT(rebuilt_files), FIELD_NUMBER, MODEL_UNKNOWN,
+        METRIC("barnabas_damage_rebuilt_files_total"),
         JSON("damage.rebuilt_files", COUNT, "Files rebuilt since then")},
     {8, AT(scrub_enabled), FIELD_FLAG, JSON("scrub.enabled", FLAG, "True if scrubbing is on")},
     {9, AT(scrub_checked_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
@@ -80,25 +82,27 @@ struct field_table integrity_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct disk_account
-static struct field_table account_fields = TABLE(
+struct field_table account_fields = TABLE(
     {0, AT(total_bytes), FIELD_NUMBER},
     {0, AT(free_bytes), FIELD_NUMBER},
-    {1, AT(live_bytes), FIELD_QUANTITY,
+    {1, AT(live_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_used_bytes{use=\"live\"}"),
         JSON("account.live_bytes", BYTES, "The broker's replicas on the disk")},
-    {2, AT(overhead_bytes), FIELD_QUANTITY,
+    {2, AT(overhead_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_used_bytes{use=\"overhead\"}"),
         JSON("account.overhead_bytes", BYTES, "The journal, the metadata log and the indexes")},
     {3, AT(set_aside_bytes), FIELD_QUANTITY,
+        METRIC("barnabas_log_dir_used_bytes{use=\"set_aside\"}"),
         JSON("account.set_aside_bytes", BYTES, "Set-aside data that a full disk does not erase")},
-    {4, AT(reclaimable_bytes), FIELD_QUANTITY,
+    {4, AT(reclaimable_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_reclaimable_bytes"),
         JSON("account.reclaimable_bytes", BYTES, "Data that is erased when its space is needed")},
-    {5, AT(reserved_bytes), FIELD_QUANTITY},
-    {6, AT(promised_bytes), FIELD_QUANTITY,
+    {5, AT(reserved_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_reserved_bytes")},
+    {6, AT(promised_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_promised_bytes"),
         JSON("account.promised_bytes", BYTES, "What running moves and restores will write")},
-    {7, AT(reassigned_bytes), FIELD_QUANTITY},
-    {8, AT(waiting_bytes), FIELD_QUANTITY,
+    {7, AT(reassigned_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_reassigned_bytes")},
+    {8, AT(waiting_bytes), FIELD_QUANTITY, METRIC("barnabas_log_dir_waiting_bytes"),
         JSON("account.waiting_bytes", BYTES, "The same for those that wait for space")},
-    {9, AT(growth_bytes_per_hour), FIELD_QUANTITY},
-    {10, AT(volume), FIELD_QUANTITY,
+    {9, AT(growth_bytes_per_hour), FIELD_QUANTITY,
+        METRIC("barnabas_log_dir_growth_bytes_per_hour")},
+    {10, AT(volume), FIELD_QUANTITY, METRIC("barnabas_log_dir_volume"),
         JSON("account.volume", ID, "Equal for a broker's directories on one disk")},
 );
 #undef OWNER
@@ -106,14 +110,15 @@ static struct field_table account_fields = TABLE(
 #define OWNER struct disk_load
 static const char *const disk_verdict_names[] = {"unknown", "below_limit", "at_limit"};
 GETTER(get_load_verdict, disk_verdict_names[(uint8_t)it->verdict])
-static struct field_table load_fields = TABLE(
+struct field_table load_fields = TABLE(
     {1, AT(verdict), FIELD_BOUNDED, .max = DISK_AT_LIMIT, .get = get_load_verdict,
+        METRIC("barnabas_log_dir_load_verdict"),
         JSON("load.verdict", TEXT, "`at_limit`, `below_limit` or `unknown`")},
-    {2, AT(requests_per_second), FIELD_QUANTITY,
+    {2, AT(requests_per_second), FIELD_QUANTITY, METRIC("barnabas_log_dir_requests_per_second"),
         JSON("load.requests_per_second", COUNT, "Reads and writes of all processes")},
-    {3, AT(bytes_per_second), FIELD_QUANTITY,
+    {3, AT(bytes_per_second), FIELD_QUANTITY, METRIC("barnabas_log_dir_bytes_per_second"),
         JSON("load.bytes_per_second", BYTE_RATE, "Their size")},
-    {4, AT(wait_us), FIELD_QUANTITY,
+    {4, AT(wait_us), FIELD_QUANTITY, METRIC("barnabas_log_dir_request_seconds"),
         JSON("load.wait_us", MICROSECONDS, "Their mean time, including the queue")},
 );
 #undef OWNER

@@ -5,7 +5,8 @@
  *   tag, AT(member), kind, initial   A stored member. Every member has exactly one such row.
  *   MEMBER(a.b)                      A part of a member, or a member outside of snapshots.
  *   DERIVED(getter)                  A computed value.
- * It may end with where the value appears: in JSON, in a COLUMN, or as OUTPUT in both.
+ * A stored number may name the METRIC of a broker or log directory that fills it.
+ * A row may end with where the value appears: in JSON, in a COLUMN, or as OUTPUT in both.
  *
  * JSON has the order of the rows, and a recording that of the tags. The tag of a sample time must
  * follow those that name its broker or partition, and the tag of the groups that of the topics. */
@@ -15,10 +16,11 @@
 
 /* clang-format off */
 #define SIZE(member) sizeof(((OWNER *)NULL)->member)
-#define AT(member) .offset = offsetof(OWNER, member), SIZE(member), 1
+#define AT(member) .member_name = #member, .offset = offsetof(OWNER, member), SIZE(member), 1
 #define ARRAY(member) \
     .offset = offsetof(OWNER, member), SIZE(member[0]), SIZE(member) / SIZE(member[0])
 #define LIST(member, count) AT(member), FIELD_LIST, .count_offset = offsetof(OWNER, count)
+#define METRIC(series) .metric = series
 #define PUBLIC .redaction = REDACT_NOTHING
 #define TOPIC .redaction = REDACT_TOPIC
 #define HASHED(word) .redaction = REDACT_NAME, .prefix = word

@@ -1,0 +1,81 @@
+#include "console/cluster/responses/numbers.h"
+
+#include "console/model/snapshot/fields.h"
+
+/* Returns the value of the field's series in the field's unit, or -1. */
+static double find_series(const struct field *f, struct wire_bytes text)
+{
+    const char *name = TEXT_FORMAT("%s ", f->metric);
+    const uint8_t *line = memmem(text.data, (size_t)text.size, name, strlen(name));
+    if (line == NULL) {
+        return -1;
+    }
+    const uint8_t *start = line + strlen(name);
+    char digits[32] = "";
+    char *end = NULL;
+    memcpy(digits, start, MIN((size_t)(text.data + text.size - start), sizeof digits - 1));
+    double value = strtod(digits, &end);
+    if (strstr(f->metric, "_seconds") != NULL) {
+        value *= f->unit == UNIT_MICROSECONDS ? 1e6 : 1000;
+    }
+    return end != digits && *end == '\n' ? value : -1;
+}
+
+/* Returns true if a field has a value. Release 0.11.0 sends no text, but the struct `old`, whose
+ * fields have the names and types of the members. */
+static bool read_fields(struct field_table *t, void *object, struct wire_bytes text,
+                        struct wire_value old)
+{
+    bool has_value = false;
+    for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
+        const void *sent = f->metric != NULL ? wire_value_field(old, f->member_name).at : NULL;
+        if (f->metric == NULL || (text.size <= 0 && sent == NULL)) {
+            continue;
+        }
+        ASSERT(f->kind == FIELD_FLAG || f->kind == FIELD_BOUNDED || f->size == sizeof(int64_t));
+        int64_t max = f->kind == FIELD_FLAG      ? 1
+                      : f->kind == FIELD_BOUNDED ? f->max
+                                                 : FIELD_MAX_QUANTITY;
+        double value = text.size > 0 ? find_series(f, text) : (double)field_get_number(f, sent);
+        bool is_valid = value >= 0 && value <= (double)max;
+        field_set_number(f, (char *)object + f->offset,
+                         is_valid ? (int64_t)(value + 0.5) : f->initial);
+        has_value |= is_valid;
+    }
+    return has_value;
+}
+
+static struct wire_bytes text_of(struct wire_value from)
+{
+    return *(const struct wire_bytes *)wire_value_field(from, "numbers").at;
+}
+
+void apply_broker_numbers(struct broker_status *s, struct wire_value from)
+{
+    read_fields(&broker_status_fields, s, text_of(from), from);
+}
+
+static struct wire_value old_struct(struct wire_value from, const char *name)
+{
+    struct wire_value old = wire_value_field(from, name);
+    old.at = old.at != NULL ? *(void **)old.at : NULL;
+    return old.at != NULL ? old : (struct wire_value){0};
+}
+
+/* Returns NULL if the directory has none of the table's numbers. */
+static void *read_optional(struct model *draft, struct field_table *t, struct wire_value from,
+                           const char *old_name)
+{
+    void *object = fields_new(&draft->arena, t, 1);
+    return read_fields(t, object, text_of(from), old_struct(from, old_name)) ? object : NULL;
+}
+
+void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_value from)
+{
+    read_fields(&dir_fields, d, text_of(from), from);
+    d->account = read_optional(draft, &account_fields, from, "account");
+    d->load = read_optional(draft, &load_fields, from, "load");
+    if (d->integrity != NULL) {
+        read_fields(&integrity_fields, d->integrity, text_of(from), old_struct(from, "integrity"));
+    }
+}

@@ -1,0 +1,13 @@
+/* Reads the `numbers` of a broker or a log directory, which are untrusted lines of the Prometheus
+ * text format. A snapshot keeps only the series that a field's METRIC names. A field whose series
+ * is absent, negative or too large gets its initial value. A series in seconds is converted to
+ * milliseconds, or to microseconds if that is the field's unit. */
+#pragma once
+
+#include "common/wire/reflection.h"
+#include "console/model/snapshot/broker_status.h"
+
+/* `from` is the broker section of DescribeStatistics. */
+void apply_broker_numbers(struct broker_status *s, struct wire_value from);
+/* `from` is a directory of DescribeStatistics or DescribeLogDirs. d->integrity may be NULL. */
+void apply_dir_numbers(struct model *draft, struct model_dir *d, struct wire_value from);
