@@ -127,11 +127,6 @@ static void state_value(const struct row *row, struct cell *c)
                                                    : STYLE_GOOD;
 }
 
-static const void *account_of(const struct row *row)
-{
-    return ((const struct model_dir *)row->item)->account;
-}
-
 static const struct column columns[] = {
     {FIELD(dir, "broker"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(dir, "directory"), 16, 60, TEXT_NAME, 0},
@@ -141,12 +136,9 @@ static const struct column columns[] = {
     {FIELD(dir, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 1},
     {"used", 5, 0, TEXT_RIGHT, 1, .value = used_value},
     {FIELD(dir, "full_in_ms"), 7, 0, TEXT_RIGHT, 2},
-    {"set aside", 9, 0, TEXT_RIGHT, 8, .item = account_of,
-     SHOW(disk_account, set_aside_bytes, BYTES)},
-    {"reclaimable", 11, 0, TEXT_RIGHT, 5, .item = account_of,
-     SHOW(disk_account, reclaimable_bytes, BYTES)},
-    {"promised", 9, 0, TEXT_RIGHT, 9, .item = account_of,
-     SHOW(disk_account, promised_bytes, BYTES)},
+    {FIELD_AS("set aside", dir, "account.set_aside_bytes"), 9, 0, TEXT_RIGHT, 8},
+    {FIELD_AS("reclaimable", dir, "account.reclaimable_bytes"), 11, 0, TEXT_RIGHT, 5},
+    {FIELD_AS("promised", dir, "account.promised_bytes"), 9, 0, TEXT_RIGHT, 9},
     {"scrubbed", 8, 0, TEXT_RIGHT, 3, .value = scrubbed_value},
     {"last scrub", 10, 0, TEXT_RIGHT, 7, .value = last_scrub_value},
     {"damaged", 7, 0, TEXT_RIGHT, 6, .value = damaged_value},
