@@ -10,8 +10,7 @@ import time
 from tests.support import history_checker
 from tests.support.kafka_client import text
 from tests.support.record_batch_builder import batch_of
-from tests.support.retrying_client import (GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, fast_crc32c, one_topic,
-                                           require_success)
+from tests.support.retrying_client import GROUP, TRANSACTION, UNKNOWN_TOPIC_OR_PARTITION, Retry, one_topic, require_success
 
 OFFSET_COMMIT, OFFSET_FETCH, INIT_PRODUCER_ID = 8, 9, 22
 ADD_PARTITIONS_TO_TXN, ADD_OFFSETS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
@@ -42,7 +41,7 @@ class Partition:
     def prepare(self, keys, value_bytes, **producer):
         numbers = range(self.next_number, self.next_number + len(keys))
         values = [b'%s:%d ' % (self.name.encode(), number) + FILLER[number % 4096:number % 4096 + value_bytes] for number in numbers]
-        self.pending = batch_of(values, keys=keys, base_sequence=self.next_sequence, checksum=fast_crc32c, **producer), numbers
+        self.pending = batch_of(values, keys=keys, base_sequence=self.next_sequence, **producer), numbers
         self.keys.update(zip(numbers, keys))
         self.next_number = numbers.stop
         self.next_sequence += len(keys) if producer else 0

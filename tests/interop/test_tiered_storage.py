@@ -12,8 +12,8 @@ import time
 import pytest
 
 from tests.support.cluster import Cluster
-from tests.support.record_batch_builder import batch_of
-from tests.support.retrying_client import Client, fast_crc32c
+from tests.support.record_batch_builder import batch_of, crc32c
+from tests.support.retrying_client import Client
 from tests.support.s3_server import S3Server
 
 pytestmark = pytest.mark.interop
@@ -42,13 +42,13 @@ class Scenario:
         with self.client() as client:
             for _ in range(size // BATCH_BYTES):
                 values = {partition: os.urandom(BATCH_BYTES) for name, partition in PARTITIONS if name == topic}
-                client.produce(topic, {p: batch_of([value], keys=[b'k'], checksum=fast_crc32c) for p, value in values.items()},
-                               lambda p, offset: self.acknowledged[topic, p].update({offset: fast_crc32c(values[p])}))
+                client.produce(topic, {p: batch_of([value], keys=[b'k']) for p, value in values.items()},
+                               lambda p, offset: self.acknowledged[topic, p].update({offset: crc32c(values[p])}))
 
     def verify(self, topic, partition, start=0):
         with self.client() as client:
             batches, _ = client.read(topic, partition, start)
-        stored = {offset: fast_crc32c(value) for batch in batches for offset, _, value in batch.records}
+        stored = {offset: crc32c(value) for batch in batches for offset, _, value in batch.records}
         lost = [offset for offset, crc in self.acknowledged[topic, partition].items() if offset >= start and stored.get(offset) != crc]
         assert not lost, '%s-%d has lost the offsets %s' % (topic, partition, lost)
 

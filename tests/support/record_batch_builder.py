@@ -1,26 +1,15 @@
 """Builds v2 record batches (KIP-98) for tests and benchmarks."""
-import functools
+import ctypes
 import gzip
 import os
 import struct
 import time
 
-
-@functools.cache
-def crc32c_table():
-    table = []
-    for byte in range(256):
-        for _ in range(8):
-            byte = byte >> 1 ^ (0x82f63b78 if byte & 1 else 0)
-        table.append(byte)
-    return table
+ISAL = ctypes.CDLL('libisal.so.2')
 
 
 def crc32c(data):
-    table, crc = crc32c_table(), 0xffffffff
-    for byte in data:
-        crc = crc >> 8 ^ table[(crc ^ byte) & 0xff]
-    return crc ^ 0xffffffff
+    return ~ISAL.crc32_iscsi(bytes(data), len(data), -1) & 0xffffffff
 
 
 def varint(value):
@@ -33,7 +22,7 @@ def varint(value):
 
 
 def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None, is_gzip=False,
-             base_sequence=0, checksum=crc32c):
+             base_sequence=0):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     pairs = (headers or {}).items()
@@ -49,7 +38,7 @@ def batch_of(values, transactional_producer=None, idempotent_producer=None, keys
     if is_gzip:
         attributes, records = attributes | 1, gzip.compress(records)
     body = struct.pack('>hiqqqhii', attributes, count - 1, now, now, *producer, count) + records
-    return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, checksum(body)) + body
+    return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
 
 
 def batch(count, size):

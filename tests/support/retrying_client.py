@@ -1,11 +1,11 @@
 """A blocking Kafka client that follows leaders and coordinators, and retries without the backoff of a real client."""
 import collections
 import contextlib
-import ctypes
 import struct
 import time
 
 from tests.support.kafka_client import Conn, text
+from tests.support.record_batch_builder import crc32c
 
 PRODUCE, FETCH, LIST_OFFSETS, FIND_COORDINATOR = 0, 1, 2, 10
 GROUP, TRANSACTION = 0, 1
@@ -13,7 +13,6 @@ OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION = 1, 3
 # Errors of leaders (3 to 9, 19, 20, 56, 78), coordinators (14 to 16, 51) and the controller (41).
 RETRIABLE = {3, 5, 6, 7, 9, 19, 20, 56, 78, 14, 15, 16, 51, 41}
 RETRY_SECONDS = 60
-ISAL = ctypes.CDLL('libisal.so.2')
 
 # `records` is [(offset, key, value)]. `header` identifies the batch: its offset, length, leader epoch and CRC.
 Batch = collections.namedtuple('Batch', 'header size producer_id is_control records')
@@ -29,10 +28,6 @@ class Retry(Exception):
 
 class UnexpectedError(AssertionError):
     pass
-
-
-def fast_crc32c(data):
-    return ~ISAL.crc32_iscsi(data, len(data), -1) & 0xffffffff
 
 
 def require_success(error, *accepted):
@@ -77,7 +72,7 @@ def parse_batch(data):
         return data[at - size:at]
 
     base_offset, crc, attributes, producer_id, count = struct.unpack_from('>q9xIh20xq6xi', data)
-    assert crc == fast_crc32c(data[21:]), 'the batch at offset %d has a wrong CRC' % base_offset
+    assert crc == crc32c(data[21:]), 'the batch at offset %d has a wrong CRC' % base_offset
     at, records = 61, []
     for _ in range(count):
         end = take_varint() + at
